@@ -20,7 +20,9 @@ export interface CallEffect {
 export type ObjectsEffect = { readonly turn: number } & EffectContent
 
 type EffectContent =
+  /** Reads the object from its replicas. Answered by `reconciled` or `unread`. */
   | { readonly type: 'read'; readonly key: Key; readonly scope: ReadScope }
+  /** Reads only this node's own copy. Answered by `refreshed` or `unread`. */
   | { readonly type: 'refresh'; readonly key: Key }
   /**
    * Runs a handler, and the first few of `laterInvocations` in the same job (batch.ts).
@@ -96,4 +98,5 @@ type EffectContent =
       readonly response?: ClientResponse
       readonly failure?: Failure
     }
+  /** The response to the event's client. */
   | { readonly type: 'respond'; readonly response: ClientResponse }

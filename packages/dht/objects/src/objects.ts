@@ -116,7 +116,7 @@ interface ObjectsInit extends InspectionSources, ClockChecks {
    * start. If absent, they are not stored.
    */
   readonly owe?: (debts: readonly Debt[]) => void
-  /** Default: it never is. */
+  /** Whether storage is half full, at this node or for an owning node. Default: never. */
   readonly isHalfFull?: EventFacts['isHalfFull']
   /**
    * The version of the class that the key belongs to, as far as this node knows. Default: there are
@@ -128,7 +128,7 @@ interface ObjectsInit extends InspectionSources, ClockChecks {
   readonly orderedRules?: OrderedRules
   /** Verifies the signatures of owners. Default: no object has one. */
   readonly isSigned?: IsSigned | undefined
-  /** Default: there is none. */
+  /** Whether a later home could take an event that this node declines. Default: no. */
   readonly hasSuccessor?: HasSuccessor
 }
 
@@ -281,8 +281,8 @@ export class Objects {
 
   /**
    * Whether a node that has just started reads again before it relies on its clock. A small quorum
-   * can be complete before the first peer has told its time. The other replicas answer that
-   * question first, so a read of all of them waits just long enough.
+   * can be complete before the first peer has told its time. The other replicas report their time
+   * before they answer the read, so a read of all of them waits just long enough.
    */
   #shouldAwaitClock({ request, askedEveryone }: Turn, record: ObjectRecord): boolean {
     if (askedEveryone || this.#clockChecks(request).isClockBeingChecked?.() !== true) return false

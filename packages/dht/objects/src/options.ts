@@ -1,4 +1,5 @@
-// The options of the objects core, and their defaults.
+// The options of the objects core, and their defaults. An object's "owner" here is the node through
+// which its code was put (budgets/spending.ts).
 import {
   type DestinationUsers,
   OBJECT_LIMITS,

@@ -1,6 +1,9 @@
+// Decides whether a request comes from the creator of an object. Deploys, deletes, imports and
+// inspections ask this.
+//
 // An object with code allows a stranger only what its handlers allow. Its creator may also deploy
-// to it, try a deploy, see what the handlers keep from readers, and delete it if it has no
-// onDelete. The creator is:
+// to it, make a dry run of a deploy, see what the handlers hide from readers, and delete it if it
+// has no onDelete. The creator is:
 //
 //   the object has an owner's key (owners.ts)   whoever signs the request with that key
 //   otherwise, in a cluster with a secret       any node
@@ -30,6 +33,7 @@ import type { ClassCreator } from '../steps/step.ts'
 import type { TurnRequest } from '../turns/turn-request.ts'
 import { notOwner, OUTDATED, provesOwner } from './owners.ts'
 
+/** A request, with everything that decides whether its caller is the creator. */
 export interface Asking {
   readonly request: TurnRequest
   readonly caller: Caller
@@ -44,7 +48,8 @@ export function isCreator(asking: Asking, version: Sibling, all: readonly Siblin
   const { request, caller, options } = asking
   const ownership = latestOwnership(all, version)
   if (ownership !== undefined) return provesOwner(request, ownership)
-  // A node runs the handlers of strangers' objects too, so their requests do not have its rights.
+  // A request that a handler sends never has the rights of its node, because a node also runs the
+  // handlers of strangers' objects.
   if (caller.object !== undefined) return false
   if (options.isClosed === true || caller.id === version.owner) return true
   if (options.isOpenNetwork === true) return false

@@ -1,11 +1,12 @@
-// The rules for objects with an owner (model/src/record/ownership.ts). The claim of a request was
+// The rules for objects whose creator is a key pair, which the code calls their owner
+// (model/src/record/ownership.ts). A request's `claim` says which key has signed it. The claim was
 // verified on arrival (request-path/src/request/proofs.ts).
 //
 //   - Only a deploy changes the code of an owned object, and only with the key that holds it.
 //   - An object becomes a key's only by that key's own request: when it creates the object, or
 //     adopts it. Handing it on only says who may adopt it.
-//   - Values are left to the handlers, and so are deletes if there is an onDelete. But no value may
-//     replace the object, or stand beside it.
+//   - Values are left to the handlers, and so are deletes if there is an onDelete. But no plain
+//     value may replace the object, or become its sibling.
 
 import { defined, LruMap } from '@halley/basics'
 import {
@@ -40,7 +41,7 @@ import type { TurnRequest } from '../turns/turn-request.ts'
  */
 export type IsSigned = (publicKey: string, text: string, signature: string) => boolean
 
-/** Every event of an owned object needs its signature checked. */
+/** How many results of signature checks are cached. Every event of an owned object needs one. */
 const CACHED_SIGNATURES = 4_096
 
 export class Owners {
@@ -51,7 +52,10 @@ export class Owners {
     this.#isSigned = isSigned
   }
 
-  /** The versions, each with the ownership that counts for it, or with none. */
+  /**
+   * The versions, with the ownership that their signatures prove. A forged ownership is removed. A
+   * version may get a later one from a sibling with the same code.
+   */
   verified(key: Key, versions: readonly Sibling[]): readonly Sibling[] {
     if (!versions.some(hasOwner)) return versions
     const genuine = versions.filter((version) => this.#isGenuine(key, version))
@@ -120,6 +124,7 @@ export function asCreated({ request, record }: EventFacts<PutRequest>, content: 
   return asClaimed(request, following(content, ended), ended.ownership)
 }
 
+/** Whether the claim changes the object's signer, or the key to which the object is handed. */
 export function changesHands(
   { key, handTo = key }: OwnerClaim,
   ownership: Ownership | undefined
@@ -190,8 +195,8 @@ export function deployRefusal(
 }
 
 /**
- * Why the owner's proof may not create an object: it has been used for an earlier one, or is older
- * than that.
+ * A failure if the owner's proof is too old to create an object: an earlier object under this key
+ * was signed with the same proof, or with a later one.
  */
 export function creationRefusal({ request, record }: EventFacts): Failure | undefined {
   const claim = claimOf(request)

@@ -9,7 +9,7 @@ import type { Deadline, Millis } from '@halley/basics'
 import { type BudgetState, shiftTimes } from './budget.ts'
 import type { Ledger } from './ledger.ts'
 
-/** The four budgets: CPU and bytes, of objects and of owners. */
+/** The four budgets: CPU and bytes, of objects and of owning nodes (spending.ts). */
 export const DEBT_KINDS = ['objectCpu', 'objectBytes', 'ownerCpu', 'ownerBytes'] as const
 
 export type DebtKind = (typeof DEBT_KINDS)[number]
@@ -30,6 +30,7 @@ export class Debts {
   readonly #delayMs: Millis
   readonly #wall: () => Millis
   readonly #emit: (debts: readonly Debt[]) => void
+  /** When the changed debts are stored next. Undefined while none has changed. */
   #due: Millis | undefined
 
   constructor(

@@ -1,5 +1,5 @@
 // A ledger holds one rate-limit budget (budget.ts) for each of many names, which are objects or
-// owners, in bounded memory.
+// owning nodes (spending.ts), in bounded memory.
 //
 // An unknown name has a full budget. So evicting a name is harmless unless it has a debt: a budget
 // that is overdrawn or under a penalty. Names with a debt are kept in a separate LRU map, so nobody

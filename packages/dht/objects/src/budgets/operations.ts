@@ -1,5 +1,5 @@
 // Rate limits on the network operations that handlers start: a token bucket for each object, and
-// one for each owner.
+// one for each owning node (spending.ts).
 //
 // Unlike a budget of CPU (budget.ts), a bucket of operations is never overdrawn, because the cost
 // of a call is known before it is made. So there are no debts to store, and a restart fills all

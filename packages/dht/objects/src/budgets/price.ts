@@ -101,7 +101,7 @@ export function priceOf(
   return { micros, bytes, shareMicros: isCacheHit ? CACHE_HIT_MICROS : Math.max(micros, measured) }
 }
 
-/** Whether the code came with the request. Then the caller pays, not the object's owner. */
+/** Whether the code came with the request. Then the caller pays, not the object's owning node. */
 export function bringsCode({ event }: Invocation): boolean {
   return event === 'load' || event === 'put' || event === 'upgrade'
 }

@@ -22,6 +22,7 @@ type Event = Pick<EventFacts, 'request' | 'caller' | 'options' | 'isWritingCall'
 
 interface Refusal {
   readonly failure: Failure
+  /** The node through which the object was put. */
   readonly owner: NodeId
   /** The key that may deploy to the object, if it has one. */
   readonly holder: string | undefined
@@ -34,6 +35,7 @@ const TTL_MS = 1_000
 export class Refusals {
   readonly #recent = new LruMap<string, Refusal>(MAX_ENTRIES)
 
+  /** Caches the failure for further events of the same kind at this object. */
   note(
     event: Event & Pick<EventFacts, 'live'>,
     owner: NodeId,
@@ -58,8 +60,8 @@ export class Refusals {
   }
 
   /**
-   * The cached failure, if there is one for the event. The owner's writes bypass the cache, because
-   * they may repair the object.
+   * The cached failure, if there is one for the event. Writes by the owning node or by the holder
+   * of the object's key bypass the cache, because they may repair the object.
    */
   cached(event: Event, now: Millis): Failure | undefined {
     const { request } = event

@@ -1,10 +1,10 @@
 // The sender pays for a put or a delete that writes nothing: one that is refused, fails, is
 // ignored, or is a dry run. Otherwise anybody could use up the budget of a guarded object, and lock
-// its owner out. So the handlers of such a request are charged when its outcome is known.
+// its creator out. So the handlers of such a request are charged when its outcome is known.
 //
-// A sender has budgets of the same sizes as an object and an owner (spending.ts): one for each
-// client and key, and one for all its node's requests. They are apart from those of the sender's
-// own objects, which a costly refusal must not stop.
+// A sender has budgets of the same sizes as an object and an owning node (spending.ts): one for
+// each client and key, and one for all its node's requests. They are apart from those of the
+// sender's own objects, which a costly refusal must not stop.
 import { sha256, sourceOf } from '@halley/model'
 import type { EventFacts, Step } from '../steps/step.ts'
 import type { Price } from './price.ts'
@@ -25,8 +25,8 @@ export function mayChargeSender({ request: { op } }: Pick<EventFacts, 'request'>
 }
 
 /**
- * An object that sends a request has its own accounts, so that it cannot lock out the clients of
- * the node that runs it.
+ * The sender's accounts, which pay if the request writes nothing. An object that sends a request
+ * has its own accounts, so that it cannot lock out the clients of the node that runs it.
  * @param spender who pays if the request writes
  */
 export function senderOf(
@@ -35,8 +35,8 @@ export function senderOf(
 ): Spender {
   const node = caller.object === undefined ? caller.id : sha256(`${caller.id}\n${caller.object}`)
   const client = caller.user ?? `\n${sourceOf(caller.address)}`
-  // What one client wastes at the objects of others must not keep the node's other clients from
-  // their own.
+  // The node has a second account for requests to the objects that were put through it. So what one
+  // client wastes at the objects of others cannot lock the node's clients out of their own.
   const owner = `${SENDER}${node}${spender.owner === caller.id ? ' own' : ''}`
   return { key: SENDER + sha256(`${node}\n${client}\n${request.key}`), owner }
 }

@@ -192,8 +192,9 @@ export class Spending {
   }
 
   /**
-   * Charges the node's share, which is due at once, whoever pays in the end. Measured time differs
-   * from node to node, so only the share is charged by it.
+   * Charges the node's share as soon as a handler ends, even if it is not yet known whether the
+   * object or the sender pays (senders.ts). Measured time differs from node to node, so only the
+   * share is charged by it.
    */
   chargeShare(trigger: Trigger, price: Price, now: Millis): void {
     if (price.micros === 0 || !usesShare(trigger)) return
@@ -206,6 +207,7 @@ export class Spending {
     this.#expectedAt = now
   }
 
+  /** Charges a handler's CPU and bytes to the object and its owner. Trusted code pays nothing. */
   charge(spender: Spender, trigger: Trigger, price: Price, now: Millis): void {
     const { micros, bytes } = price
     this.#counts.add('handlerMicros', micros)
@@ -318,7 +320,8 @@ function accountsOf(spender: Spender, { isGet }: Pick<Trigger, 'isGet'>): Spende
 
 /**
  * Whether the run counts against the share. Clients' requests to trusted code do not: admission
- * control and the sandbox's fair queue bound them. Nothing else would bound its timers.
+ * control and the sandbox's fair queue bound them. The timers of trusted code do, because nothing
+ * else would bound them.
  */
 function usesShare({ isTrusted, isBackground }: Trigger): boolean {
   return !isTrusted || isBackground

@@ -13,8 +13,8 @@ interface Origin {
 }
 
 /**
- * The mark `isDeployed` for the request's code, if it is trusted. Exports have the mark as a
- * handler name, so code with a full list gets none.
+ * `{ isDeployed: true }` if the request's code is trusted, and otherwise `{}`. An export stores
+ * this flag as one more name in the list of handlers, so code whose list is full cannot get it.
  */
 export function trustOf(
   { request, options }: Origin,

@@ -38,7 +38,10 @@ const TRIAL = {
   incoming: encodeValue({})
 } as const
 
-/** @param from the index of the upgrade's first outcome */
+/**
+ * The next run of the upgrade as a step of the event, or the upgrade's result.
+ * @param from the index of the upgrade's first outcome
+ */
 export function classUpgrade(
   facts: EventFacts,
   version: Sibling,
@@ -62,7 +65,7 @@ export function nextUpgradeRun(
   const { code: formerCode } = version
   const hasFormer = formerCode !== undefined && isClass(formerCode)
   const [former, trial, upgrade] = hasFormer ? outcomes : [undefined, ...outcomes]
-  // `runs` counts those of the new code.
+  // The parameter `runs` counts the runs of the new code. The former code's trial is added.
   const ended = (outcome: Outcome, runs: number): Upgraded => ({
     outcome,
     runs: runs + Number(hasFormer)
@@ -95,7 +98,8 @@ export function nextUpgradeRun(
   if ('code' in renamed) return ended({ ok: false, failure: renamed, usage: trial.usage }, 1)
   const { state: renamedState, fields: formerFields } = renamed
   const incoming = stateToUpgrade({ ...version, state: renamedState }, former)
-  // Stored code may report no fields. It then plans the upgrade itself.
+  // A class that an older release has compiled may report no fields. Such a class plans the upgrade
+  // itself.
   if (fields === undefined)
     return upgrade === undefined ? { code, parts: { incoming } } : ended(upgrade, 2)
   const { [MIGRATIONS_FIELD]: _, ...previous } = propertiesOf(renamed) ?? {}

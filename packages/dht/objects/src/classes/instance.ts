@@ -67,6 +67,7 @@ function isOlder({ code }: Sibling, { version }: ClassVersion): boolean {
   return (parseStub(code?.source)?.version ?? version) < version
 }
 
+/** The next step of a call, or of a get that names an instance. */
 export function instanceStep(original: CallFacts, terms: InstanceTerms): Step {
   // A put that reached none of the instance's copies may have left a plain value as a sibling. That
   // value is ignored.
@@ -79,6 +80,7 @@ export function instanceStep(original: CallFacts, terms: InstanceTerms): Step {
   return isBehind(facts.live, terms) ? catchUpStep(facts, terms) : methodStep(facts, terms)
 }
 
+/** Creates the instance or upgrades its older versions, and then continues with the method. */
 function catchUpStep(facts: CallFacts, terms: InstanceTerms): Step {
   if (facts.live.length > 0)
     return upgradeStep(
@@ -121,6 +123,7 @@ export function mayUpgrade(request: TurnRequest): boolean {
   }
 }
 
+/** Runs the constructor, and then the method on the new instance. */
 function createStep(facts: CallFacts, terms: InstanceTerms): Step {
   const { record, caller, now } = facts
   const [created, called] = facts.outcomes
@@ -203,6 +206,7 @@ function upgradedVersion(
   return { ...version, ...schedule, code, state, writtenAt }
 }
 
+/** Merges the instance's concurrent versions, if it has any, and then runs the method. */
 function methodStep(facts: CallFacts, terms: InstanceTerms): Step {
   if (facts.live.length < 2) return callStep(facts, terms)
   // The merge may end the instance's lifetime.
@@ -211,6 +215,10 @@ function methodStep(facts: CallFacts, terms: InstanceTerms): Step {
   )
 }
 
+/**
+ * Runs the method. Fails if a method writes although it is watched, read by another instance or
+ * emitted, or if it would answer from one of several conflicting versions.
+ */
 function callStep(facts: CallFacts, { mode }: InstanceTerms): Step {
   const { outcomes, request } = facts
   if (

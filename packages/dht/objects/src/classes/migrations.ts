@@ -13,8 +13,8 @@ import {
 } from './migration-progress.ts'
 
 /**
- * The outcome of an event, with the progress that the instance had before it. Upgrades have
- * `withEarlierProgress`.
+ * The outcome of a handler, with the progress reset to what it was before the handler ran. Only a
+ * batch of a migration may advance the progress. Upgrades use `withEarlierProgress` instead.
  */
 export function withProgressKept(
   { event, source, state, timer }: Invocation,

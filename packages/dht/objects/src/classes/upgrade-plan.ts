@@ -40,7 +40,7 @@ export interface ClassFields {
   readonly setters?: readonly string[]
   /** Whether the author has written an onUpgrade or a migration. */
   readonly hasOnUpgrade?: boolean
-  /** The beginning of that onUpgrade's text (leftovers.ts). */
+  /** The beginning of that onUpgrade's text (../events/leftovers.ts). */
   readonly upgradeSource?: string
   /** Why the trial yielded no initial values, if it failed. */
   readonly failure?: string

@@ -3,8 +3,8 @@
 //
 //   - A put that has the bucket's code and pins it creates the bucket if necessary, and then passes
 //     its value to onUpdate.
-//   - The last writer is the owning node, so a node that has used up its storage keeps only itself
-//     out.
+//   - The last writer is the owning node, which pays for the bucket's storage. So a node that has
+//     used up its storage blocks only its own writes.
 //   - Each caller has budgets of its own (`spenderOf` in ../turns/turn.ts).
 //   - A write needs no permission, because entries are idempotent and carry their order
 //     (../steps/next-step.ts).

@@ -37,7 +37,8 @@ export function refusedSetting(
       const setting = propertiesOf(content)?.[name]
       if (setting === undefined || (name === 'source' && setting !== 'public')) continue
       if (live.some((version) => areEqual(propertiesOf(version)?.[name], setting))) continue
-      // The code of an instance is a stub, which says nothing about the class.
+      // Instances are exempt: their stored code is only a stub that names the class, so it cannot
+      // be searched for the assignment.
       if (parseStub(content.code.source) !== undefined || assignment.test(content.code.source))
         continue
       if (!hasProperty(decodeBoxed(data, 'the data', PLAIN_VALUE_BYTES), name, setting)) continue

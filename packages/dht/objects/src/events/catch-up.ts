@@ -1,14 +1,16 @@
-// Brings the versions that a concurrent write has left behind up to date, around an event:
+// Upgrades the versions that have missed a deploy. A write that was concurrent with a deploy leaves
+// a sibling that still has the old code. The code calls that sibling `replaced`, and a version with
+// the new code its `successor`. next-step.ts wraps each event of an always-writable object in this:
 //
-//   1. [upgrade] for each version with replaced code
+//   1. [upgrade], a run in the sandbox, for each version with replaced code
 //   2. the event
-//   3. its edits, and those that the other versions need
+//   3. one commit of the event's edits, and of those that the other versions need
 //
-// - It is an ordinary upgrade, with the deploy's caller.
+// - The upgrade is an ordinary one, and its caller is the client that deployed.
 // - A version whose upgrade fails is kept with the reason. It is a conflict (conflict.ts), until a
-//   later deploy upgrades it, or a deletion takes it along.
-// - A version may have settings that only a sibling stores (model/src/record/reconcile.ts). It is
-//   stored with them before that sibling ticks or goes.
+//   later deploy upgrades it, or the object is deleted.
+// - A version may get settings from a sibling (model/src/record/reconcile.ts). Before that sibling
+//   ticks or is removed, the version is stored with these settings.
 
 import { defined } from '@halley/basics'
 import {
@@ -46,6 +48,7 @@ export function awaitingUpgrade({ rivalry }: EventFacts): readonly Replaced[] {
   )
 }
 
+/** The next step of `event`, preceded by the upgrades that are due. */
 export function withCatchUp(facts: EventFacts, event: (facts: EventFacts) => Step): Step {
   const { request, record, live } = facts
   // A deploy or an import needs no upgrade, unless the key would look free without it.
@@ -74,8 +77,8 @@ export function withCatchUp(facts: EventFacts, event: (facts: EventFacts) => Ste
 }
 
 /**
- * The client of the present request must not appear as the caller, because an onUpgrade may grant
- * its caller rights.
+ * Upgrades a version in the name of the client that deployed the new code. The client of the
+ * present request must not appear as the caller, because an onUpgrade may grant its caller rights.
  */
 function upgradeAsDeployer(
   facts: EventFacts,
@@ -89,7 +92,8 @@ function upgradeAsDeployer(
   const request = { op: 'merge', key: facts.key } as const
   const result = upgrade({ ...facts, request, caller }, version, code, at)
   if (!('next' in result) || result.next.do !== 'invoke') return result
-  // As for a tick, the owner gets the message of a failure from an inspection.
+  // An error message could reveal what onGet hides, so it stays out of the log. The owner gets it
+  // from an inspection.
   if (!hasOwner(successor) || !handles(successor, 'onGet')) return result
   return { next: { do: 'invoke', invocation: { ...result.next.invocation, isConfidential: true } } }
 }
@@ -167,6 +171,7 @@ function withOtherVersions(facts: EventFacts, step: CommitStep, failures: readon
   const dropsCode = endedSiblings(facts.record, facts.now).some(
     ({ code, dot }) => code !== undefined && includesDot(superseded, dot)
   )
+  // These versions have settings from a sibling that this event may tick or remove.
   const unstored =
     deletes || ticks || dropsCode ? untouched.filter((one) => isUnstored(facts, one)) : []
   const written = step.edits.flatMap(({ content }) => (content?.kind === 'value' ? content : []))
@@ -185,7 +190,7 @@ function withOtherVersions(facts: EventFacts, step: CommitStep, failures: readon
 
 /**
  * The versions that could not be upgraded, if the event deletes or replaces the last one that has
- * their new code. They go with their object.
+ * their new code. They are deleted together with their object.
  */
 function orphansOf({ rivalry }: EventFacts, remaining: readonly Content[]): Dot[] {
   return (rivalry?.replaced ?? [])

@@ -52,13 +52,17 @@ export function preconditionFailure(facts: EventFacts): Failure | undefined {
   return undefined
 }
 
+/** Whether the put only implies `noneMatch`, and repeats the put that has created the object. */
 function isOwnersRepetition(facts: EventFacts): boolean {
   const { request } = facts
   if (request.op !== 'put' || request.conditions?.noneMatch !== undefined) return false
   return repetitionRefusal({ ...facts, request }) === undefined
 }
 
-/** Whether the object exists, and is as one of the contexts has it. `*` matches any object. */
+/**
+ * Whether the object exists, and is unchanged since one of the contexts was read. `*` matches any
+ * object.
+ */
 function matches(facts: EventFacts, contexts: '*' | readonly VersionVector[]): boolean {
   if (facts.live.length === 0) return false
   return contexts === '*' || contexts.some((context) => isCurrent(facts, context))

@@ -1,6 +1,7 @@
-// What requests do with versions that nothing has merged. A reader gets them all, and is told that
-// they have no one value. A write that would answer from one of them fails, unless it resolves
-// them.
+// Rules for requests to an object in conflict: one with concurrent versions that no onMerge or crdt
+// type has merged. A get returns all the versions, and the reader is told that they conflict. An
+// update or a call fails if its handler would answer from just one of them. An update whose context
+// covers all the versions resolves the conflict (`withResolution`).
 import {
   combine,
   type EncodedValue,
@@ -31,16 +32,17 @@ export const IN_CONFLICT: Failure = {
 }
 
 /**
- * Whether a write is missing from the live versions, because its upgrade has failed. A former
- * owner's does not count.
+ * Whether a write is missing from the live versions, because its upgrade to the new code has failed
+ * (catch-up.ts). A write under a former owner's code does not count.
  */
 export function lacksWrite({ rivalry }: EventFacts): boolean {
   return rivalry?.replaced?.some((replaced) => !needsAdoption(replaced)) === true
 }
 
 /**
- * A failure if the key only looks free: the deploy that a write has missed was followed by a
- * deletion.
+ * A failure if the key only looks free. That happens if a write was concurrent with a deploy, its
+ * upgrade has failed, and the deployed object was then deleted. A deploy, an import and a delete
+ * pass, because they can repair this.
  */
 export function strandedWrite(facts: EventFacts): Failure | undefined {
   const { live, request } = facts
@@ -73,8 +75,9 @@ export function isAnswer(outcome: Outcome): boolean {
 }
 
 /**
- * The facts with one version in place of the conflicting ones, if they have the same code, and the
- * update has seen them.
+ * Resolves a conflict for an update: returns the facts with one version in place of the conflicting
+ * ones. That needs versions with the same code, which the update's context covers. Otherwise the
+ * facts are returned unchanged.
  */
 export function withResolution(facts: EventFacts<PutRequest>): EventFacts<PutRequest> {
   const { context, update } = facts.request
@@ -100,6 +103,7 @@ export function withResolution(facts: EventFacts<PutRequest>): EventFacts<PutReq
   return { ...facts, live, made: new Map(facts.made).set(resolved, dots) }
 }
 
+/** The state of `version`, with the fields that have a crdt type taken from `merged`. */
 function withUndeclaredOf(
   version: Sibling,
   merged: EncodedValue,

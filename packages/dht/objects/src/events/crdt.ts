@@ -49,7 +49,8 @@ export function stateParts(key: Key, version: Sibling): Pick<Invocation, 'state'
 }
 
 /**
- * The same for onMerge.
+ * The parts of an invocation that give onMerge its first state: the merged crdt fields if the code
+ * has any, or else the state of the last version.
  * @param versions the concurrent versions without outranked rivals. The last one has the code
  * @param adjust changes the plain state that the handler begins with
  */
@@ -69,7 +70,7 @@ export function mergedStateParts(
   const adjusted = adjust(plain, declaration)
   const state =
     (adjusted !== plain && unlessInvalid(() => adjustedState(own, adjusted))) || merged.state
-  // Two coordinators have run the same request or tick.
+  // Twins arise when two coordinators run the same request or tick. They are no conflict.
   const areTwins = versions.every(
     (one) => one.requests === last.requests && areSameBytes(plainStateOf(one), plainStateOf(last))
   )
@@ -99,6 +100,7 @@ export function withRecordedChanges(
   )
 }
 
+/** The state to store: the handler's plain state, with its changes noted in the bookkeeping. */
 function recorded(
   { key, event, state: given, tracked, time }: Invocation,
   outcome: Succeeded
@@ -128,7 +130,10 @@ export function withUpgradedFields(key: Key, version: Sibling, outcome: Outcome)
   )
 }
 
-/** @param before a state that is too large already may keep its size */
+/**
+ * The outcome with the state that `compute` returns, or a failure if that is invalid or too large.
+ * @param before the stored state. If it exceeds the limit already, the new one may be as large
+ */
 function withState(
   outcome: Succeeded,
   compute: () => EncodedValue,

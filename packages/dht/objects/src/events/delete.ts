@@ -4,8 +4,8 @@
 // versions, and is kept until every replica has it. Equal versions, which two coordinators may
 // write for one put, are deleted together.
 //
-// An operator's delete (`force`) asks nobody. It needs the same standing as an import (restore.ts),
-// which could replace the object anyway.
+// An operator's delete (`force`) runs no onDelete. It needs the same rights as an import
+// (restore.ts), which could replace the object anyway.
 //
 // `deleteStep` is called again after each handler, with all outcomes so far, and returns the next
 // step (../steps/step.ts).
@@ -57,7 +57,8 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
       (sibling) =>
         context === undefined || storedAs(facts, sibling).some((one) => isCovered(context, one))
     )
-  // What only a tick has changed since goes too, because it must not outlive the deletion.
+  // A version that only a tick has changed since the client's get counts as seen, because it must
+  // not outlive the deletion.
   const seen = covered(knowsWritesOf)
   const own = seen.filter((sibling) => hasSay(facts, sibling))
   if (live.length > 0 && !covered(hasSeen).some((sibling) => own.includes(sibling))) {
@@ -111,8 +112,8 @@ function isBarred(facts: EventFacts, version: Sibling): boolean {
 
 /**
  * The edits if there is nothing to delete. A retry without a context still writes a tombstone, to
- * carry its receipt. Otherwise a delayed first attempt could delete an object that is put later. So
- * does a delete that finds only versions whose upgrade has failed (catch-up.ts).
+ * carry its receipt. Otherwise a delayed first attempt could delete an object that is put later. A
+ * delete also writes a tombstone if it finds only versions whose upgrade has failed (catch-up.ts).
  */
 function editsOfAbsent(facts: EventFacts<DeleteRequest>): Edit[] {
   const { request, caller, record, now } = facts

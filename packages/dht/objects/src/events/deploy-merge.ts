@@ -1,6 +1,7 @@
-// Lets a deploy run its new onMerge at once, where the upgraded siblings may have no room. Each of
-// them gets the new code, so a deploy would otherwise enlarge the very record that it is to shrink.
-// With room, the merge is left to the next event.
+// Runs the new onMerge within a deploy (deploy.ts), if the upgraded siblings might exceed a limit
+// of size or storage. Each sibling stores its own copy of the new code, so a deploy that is meant
+// to merge a full record would first enlarge it. If there is enough room, the merge is left to the
+// next event.
 import { type Dot, type Edit, includesDot, type PutRequest, type Sibling } from '@halley/model'
 import type { Failed } from '../handlers/invocation.ts'
 import { dotsOf } from '../steps/edits.ts'
@@ -21,11 +22,13 @@ export function afterDeployMerge(
 ): Step {
   const { record, key, outcomes } = facts
   if (!mayLackRoom(facts, edits)) return commit(edits)
-  // As in the background, the merge keeps a version whose life it ends.
+  // The request poses as a background merge, so that a version is still stored if onMerge ends its
+  // lifetime (`withoutExpired` in merge.ts).
   const upgraded = withUpgraded({ ...facts, request: { op: 'merge', key } }, edits)
   return afterMerge(upgraded, (merged) => {
     const fewer = merged.live.flatMap((version) => editOf(merged, version, edits) ?? [])
-    // The owner has to correct onMerge then, and would learn nothing from the size.
+    // If onMerge has failed and the record is too large, the deploy reports onMerge's error. That
+    // is what the author has to correct; the size would not say so.
     const failed = outcomes.findLast(({ ok }) => !ok) as Failed | undefined
     return failed !== undefined && exceedsRecord(record, fewer) ? failDeploy(failed) : commit(fewer)
   })
@@ -50,8 +53,8 @@ function withUpgraded(facts: EventFacts, edits: readonly Edit[]): EventFacts {
 }
 
 /**
- * The deploy's own edit if the version was merged with no other. Undefined if the deploy leaves the
- * version as it is.
+ * The edit that stores a version after the merge. That is the deploy's own edit if the version was
+ * merged with no other. Undefined if the deploy leaves the version as it is.
  */
 function editOf(facts: EventFacts, version: Sibling, edits: readonly Edit[]): Edit | undefined {
   if (!facts.made.has(version)) return undefined

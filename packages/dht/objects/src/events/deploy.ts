@@ -58,6 +58,7 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   const { request, outcomes } = facts
   const live = reachedVersions(facts)
   if ('code' in live) return { do: 'fail', failure: live }
+  // `holders` have the object's present code. `behind` have older code, and are upgraded too.
   const holders = live.length > 0 ? live : endedHolders(facts)
   const behind = leftBehind(facts, holders)
   if (live.length === 0 && behind.length === 0) return putStep(facts)
@@ -193,7 +194,8 @@ function contentOf(
 }
 
 /**
- * In whose name the code upgrades a concurrent write (catch-up.ts).
+ * The user and the login claims that are stored with the code. They are the caller when the code
+ * later upgrades a concurrent write (catch-up.ts).
  * @param same the stored code, if only its signature changes
  */
 function deployerOf(

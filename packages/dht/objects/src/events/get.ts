@@ -11,8 +11,8 @@
 // Invariants:
 // 1. What onGet or onMerge has changed is durable at a write quorum before the reply is sent.
 // 2. A get that asks one replica alone changes only that replica's private state (`local`). A get
-//    for a watcher changes nothing: an onGet that would fails, so that no watcher has an answer for
-//    which the object has not been changed.
+//    for a watcher changes nothing: if onGet makes a change, the get fails. Otherwise the watcher
+//    would get an answer that assumes a change which was never stored.
 // 3. Of the concurrent versions of one object, a get rewrites at most one, as a put does.
 
 import type { Mutable } from '@halley/basics'
@@ -190,6 +190,8 @@ function replyOf(facts: EventFacts, sibling: Sibling, ran: Succeeded | undefined
   if (sibling.ownership !== undefined) reply.ownedBy = sibling.ownership.key
   if (facts.record.siblings.length < 2) return reply
   const deciding = decidingVersions(facts)
+  // A reply yields if another version is the key's value: the object that outranks this rival, or
+  // the latest of several plain values that were all put without a context.
   if (sibling !== deciding.at(-1) && (!hasSay(facts, sibling) || areAllBlind(deciding)))
     reply.yields = true
   if (lacksWrite(facts)) reply.isPartial = true
@@ -233,7 +235,7 @@ export function needsNoHandler({ instance, mail }: GetRequest, live: readonly Si
 
 /**
  * The reply to the usual get of a plain value, or undefined if the get needs `getStep`: it demands
- * anything of the object, or the record has more than one version, or one that may expire, or that
+ * anything of the object, or the record has more than one version, or its version may expire, or
  * has code, an owner or a quorum of its own.
  */
 export function plainReply(request: GetRequest, { siblings }: ObjectRecord): Reply | undefined {

@@ -1,14 +1,15 @@
-// Keeps a rename from being repeated. onUpgrade runs at every deploy, and a field that the code no
-// longer declares stays in the state. So `this.title = previous.name` would bring back the old name
-// at the next deploy, over whatever was written since.
+// Fails a deploy whose onUpgrade would repeat the rename of a field. onUpgrade runs at every
+// deploy, and a field that the code no longer declares stays in the state. So
+// `this.title = previous.name` would bring back the old name at the next deploy, over whatever was
+// written since.
 import { type Content, encodeValue } from '@halley/model'
 import type { Outcome } from '../handlers/invocation.ts'
 import { propertiesOf } from '../steps/step.ts'
 
 /**
- * The outcome of an upgrade from code that had an onUpgrade too, or a failure if it has overwritten
- * a field with the value of a leftover: a field that the new code names, but neither declares nor
- * deletes.
+ * Checks an upgrade from code that had an onUpgrade too. Returns a failure if it has overwritten a
+ * field with the value of a leftover, and otherwise the outcome. A leftover is a field of the state
+ * that the new code mentions, but neither declares nor deletes.
  */
 export function unlessReverting(
   previous: Pick<Content, 'state'>,

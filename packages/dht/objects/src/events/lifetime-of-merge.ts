@@ -1,9 +1,11 @@
-// The lifetime of an object after onMerge. The handler begins with the `replication.lifetime` of
-// the side that lasts longest, and the one that it leaves decides:
+// Decides when an object expires after a merge (merge.ts). The concurrent versions, here called
+// `members`, may have different lifetimes. onMerge begins with the `replication.lifetime` of the
+// member that lasts longest. The value that onMerge leaves in the state decides:
 //
-//   { at } or null   exactly that
-//   a duration       as long as the side that has it, or else that long after the latest write
-//   none             the longest
+//   { at } or null   The object ends at that time, or never.
+//   a duration       The object ends when the members with that duration would. If no member has
+//                    it, the duration counts from the latest write.
+//   none             The object ends when the longest-lived member would.
 
 import { defined } from '@halley/basics'
 import {
@@ -24,7 +26,10 @@ import { dotsOf } from '../steps/edits.ts'
 import { type EventFacts, propertiesOf } from '../steps/step.ts'
 import { areEqual, choiceOf, durationBetween, endOf, isAbsolute } from './replication-choice.ts'
 
-/** The plain state that onMerge begins with, or an update that resolves a conflict. */
+/**
+ * The plain state, with the `replication.lifetime` of the member that lasts longest. onMerge begins
+ * with it, and so does an update that resolves a conflict.
+ */
 export function withLongestLifetime(
   facts: EventFacts,
   state: EncodedValue,
@@ -43,6 +48,7 @@ export function withLongestLifetime(
 }
 
 /**
+ * The merged version, with the end that its state chooses by the table above.
  * @param hasRival whether the state may come from an outranked rival, which must not shorten the
  *   lifetime
  */
@@ -73,7 +79,11 @@ function chosenEnd(
     : Math.min(merged.writtenAt, facts.now) + duration
 }
 
-/** A write during a conflict stores the end of the longest sibling, whatever the state says. */
+/**
+ * When the version wants to end, or undefined for never. An absolute end in its state comes before
+ * its stored `expiresAt`, because a write during a conflict stores the end of the longest-lived
+ * sibling there.
+ */
 function wantedEnd(facts: EventFacts, version: Sibling): number | undefined {
   const lifetime = lifetimeOf(version)
   const chosen = isAbsolute(lifetime) ? unlessInvalid(() => endOf(lifetime, facts.now)) : undefined
@@ -91,7 +101,7 @@ function lifetimeOf(version: Pick<Content, 'state'>): Value | undefined {
   return unlessInvalid(() => choiceOf(version))?.lifetime
 }
 
-/** A failure if onMerge has chosen an end that is no time. */
+/** A failure if onMerge has chosen an end that is not a valid time. */
 export function checkMergedLifetime({ event, time }: Invocation, outcome: Outcome): Outcome {
   if (event !== 'merge' || !outcome.ok) return outcome
   const lifetime = lifetimeOf(outcome)

@@ -4,7 +4,7 @@
 //   [a] [b] [c] [d]  ──►  [a] [b] [cd]  ──►  [a] [bcd]  ──►  [abcd]
 //
 // If a pair does not fit into one version, its last member stays a sibling, and the others continue
-// without it. An onMerge has to expect any part of the versions anyway, because they reach a
+// without it. An onMerge has to expect any subset of the versions anyway, because they reach a
 // replica one by one.
 import { type Failure, isRemnant, type Sibling } from '@halley/model'
 import type { EventFacts, Step } from '../steps/step.ts'
@@ -64,7 +64,10 @@ export function mergeAll<S extends EventFacts>(
   return merge(facts, groups, retry)
 }
 
-/** @param hasGrown whether the last version is the result of the pair before */
+/**
+ * Merges the last two versions, and repeats that with the result until one version is left.
+ * @param hasGrown whether the last version is the result of the pair before
+ */
 function inPairs<S extends EventFacts>(
   facts: S,
   versions: readonly Sibling[],
@@ -73,7 +76,8 @@ function inPairs<S extends EventFacts>(
   hasGrown = false
 ): Step {
   const last = versions.at(-1) as Sibling
-  // Outranked rivals come first. Two of them would make a new incarnation, which nothing outranks.
+  // Stop when only outranked rivals (../versions/rivals.ts) are left, which come first in the list.
+  // Merging two of them would make a new incarnation, which nothing outranks.
   if (versions.length < 2 || !hasSay(facts, last)) return next(facts)
   return merge(facts, [versions.slice(-2)], ({ facts: after, results }) => {
     const result = results[0] as MergeResult
@@ -82,15 +86,17 @@ function inPairs<S extends EventFacts>(
       const remaining = [...versions.slice(0, -2), grown]
       return inPairs(withVersion(after, result.merged, grown), remaining, merge, next, true)
     }
-    // An endless loop would take its whole limit again for each further pair.
+    // If the very first pair is too much work, onMerge may have an endless loop. Then no further
+    // pair is tried, because each would use up the whole limit again.
     const mayContinue = isTooLarge(result) || (hasGrown && isTooMuchWork(result))
     return mayContinue ? inPairs(after, versions.slice(0, -1), merge, next) : next(after)
   })
 }
 
 /**
- * The next pair has to see the time of the latest write in the version, and not that in the lineage
- * of one member.
+ * The merged version without its lineage (model/src/record/lineage.ts), unless it is a remnant. The
+ * lineage has the write time of only one member, and the next pair has to see the time of the
+ * latest write of all.
  */
 function withOwnTime(merged: Sibling): Sibling {
   const { lineage: _, ...version } = merged

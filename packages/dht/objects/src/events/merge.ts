@@ -116,7 +116,7 @@ function withMerged<S extends EventFacts>(facts: S, results: readonly MergeResul
     })
   }
   // While a key has rivals, `local` is a table with a part for each (../versions/rivals.ts). If the
-  // merge has joined the last rivals, only its heir's part stays.
+  // merge has joined the last rivals, only the part of the merged version's incarnation stays.
   const isJoined = hasRivals(facts) && !hasRivals({ ...facts, live })
   const local = isJoined
     ? partOf(facts.local, (live.findLast(({ code }) => code) as Sibling).born)
@@ -125,8 +125,8 @@ function withMerged<S extends EventFacts>(facts: S, results: readonly MergeResul
 }
 
 /**
- * A merge may end the object's life. Only the merge in the background still sees that version,
- * because it has to store it.
+ * Removes the versions whose lifetime the merge has ended. A background merge keeps them, because
+ * it has to store them.
  */
 function withoutExpired<S extends EventFacts>(facts: S): S {
   const live = facts.live.filter(
@@ -140,9 +140,9 @@ function withoutExpired<S extends EventFacts>(facts: S): S {
 }
 
 /**
- * Stores the versions that were upgraded, or made of several. One that only has a sibling's
- * settings is left as it is: with a new dot, it would take that sibling's place as the value of a
- * get.
+ * Stores the versions that were upgraded, or made of several. A version that has only taken over a
+ * sibling's settings is not stored: with a new dot, it would take that sibling's place as the value
+ * of a get.
  */
 export function storeMergedStep(facts: EventFacts): Step {
   const isNew = (version: Sibling): boolean =>
@@ -181,8 +181,9 @@ function speakersOf(facts: EventFacts, group: Group): Group {
 }
 
 /**
- * A tick (model/src/record/lineage.ts) must not make one client's write seem later than another's.
- * Its own time counts only among ticks of the same write.
+ * The write time that onMerge sees for a version. It is the time of the client's write behind the
+ * version, because a tick (model/src/record/lineage.ts) must not make one client's write seem later
+ * than another's. A tick's own time counts only if the whole group continues the same write.
  */
 function timeOf(version: Sibling, group: Group): number {
   const isAmongTicks =
@@ -202,14 +203,15 @@ function invokeMerge(facts: EventFacts, group: Group): Step {
       ...(!own.includes(sibling) && { rival: true })
     }
   })
-  // As for a tick, the owner gets the message of a failure from an inspection.
+  // An error message could reveal what onGet hides, so it stays out of the log. The owner gets it
+  // from an inspection.
   const isConfidential = latest.ownership !== undefined && handles(latest, 'onGet')
   const start = mergedStateParts(own, (state) => withLongestLifetime(facts, state, own))
   const parts = { ...start, siblings, ...(isConfidential && { isConfidential }) }
   return invoke(facts, latest.code as Code, 'merge', parts)
 }
 
-/** Every coordinator gets the same result from the same versions. */
+/** The version that replaces the group. Every coordinator gets the same from the same versions. */
 function mergedVersion(facts: EventFacts, group: Group, outcome: Succeeded): Sibling {
   const members = speakersOf(facts, group)
   const writtenAt = Math.max(...members.map((version) => timeOf(version, members)))
@@ -223,8 +225,9 @@ function mergedVersion(facts: EventFacts, group: Group, outcome: Succeeded): Sib
 }
 
 /**
- * Several homes may be merging because a timer is overdue on one side. With the minimum delay, they
- * take turns again, and only one ticks.
+ * Postpones a one-shot timer by the minimum delay if it is overdue in only some of the merged
+ * versions. Several homes may be merging at once because of that timer. After the delay they take
+ * turns again (replication/src/duties/timers.ts), so only one of them ticks.
  */
 function withRerunsDelayed({ now, options }: EventFacts, merged: Sibling, members: Group): Sibling {
   const isRerun = ({ name, due, every, on }: Timer): boolean =>
@@ -241,9 +244,10 @@ function withRerunsDelayed({ now, options }: EventFacts, merged: Sibling, member
 }
 
 /**
- * The homes take turns from a timer's due time on, so one that is long past would make all of them
- * tick at once. It is raised to now, or to the time of a timer that is overdue already. Two merges
- * may then differ in that time, but they still count as one.
+ * Applies the timers that onMerge has set or cleared. A due time in the past is raised to now, or
+ * to the time of a timer that is overdue already. The reason: the homes take turns from a timer's
+ * due time on, so a time long past would make all of them tick at once. Two merges may then differ
+ * in that time, but their results still count as one.
  */
 function withChosenTimers(
   facts: EventFacts,

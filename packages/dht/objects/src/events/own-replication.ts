@@ -101,8 +101,8 @@ function editWithReplication(edit: Edit, facts: EventFacts): Edit {
 }
 
 /**
- * None for a new object, whose predecessor may only have turned out to be expired when this event
- * merged it.
+ * The live versions that the edit continues. A new object has none, even if it supersedes a live
+ * version: its predecessor may have expired only through this event's merge.
  */
 function parentsOf({ born }: Content, { supersedes }: Edit, facts: EventFacts): readonly Sibling[] {
   const replaced = facts.live.filter(({ dot }) => includesDot(supersedes, dot))
@@ -144,6 +144,10 @@ function checkN(quorum: Quorum | undefined, { replicasAtMost }: ObjectsOptions):
   )
 }
 
+/**
+ * When the new version expires. An unchanged `lifetime` keeps its end, and a changed one counts
+ * from this event. Undefined means never.
+ */
 function expiryOf(
   { lifetime }: Choice,
   { content, basis }: Edit,
@@ -175,6 +179,7 @@ function endAt(lifetime: Value, { options, now }: EventFacts): Millis | undefine
   return end
 }
 
+/** The timers with `replicas` set to the interval `every`, or `{}` if nothing changes. */
 function interval(
   { every }: Choice,
   { code, timers }: Content,

@@ -43,7 +43,8 @@ export function supersededByValue(facts: EventFacts<PutRequest>): Dot[] {
 export function editsOfUpdate(facts: EventFacts<PutRequest>, runs: readonly UpdateRun[]): Edit[] {
   const byObject = Map.groupBy(runs, ({ version }) => objectIdOf(facts, version))
   const edits = [...byObject.values()].flatMap((ofObject) => lastChange(facts, ofObject) ?? [])
-  // A put that reached no copy of the object has left these beside it.
+  // The update also supersedes plain values beside the object. A put that reached no copy of the
+  // object has left them.
   const values = replacedValues(facts)
   if (values.length === 0) return edits
   const [first = rewriteUnchanged(facts, (runs.at(-1) as UpdateRun).version), ...others] = edits

@@ -131,7 +131,7 @@ export function handlersInvalid(
   { handlers }: Succeeded,
   { claim }: PutRequest
 ): Failure | undefined {
-  // Owned code needs room for its own mark, and for that of deployed code.
+  // Code with an owner needs room in the list for two flags: OWNED_MARK and `isDeployed`.
   const most = claim === undefined ? HANDLERS : HANDLERS - 2
   const tooLong = handlers.find((name) => name.length > HANDLER_CHARACTERS)
   if (handlers.length <= most && tooLong === undefined) return undefined
@@ -143,7 +143,7 @@ export function handlersInvalid(
   return { code: 'CODE_INVALID', message }
 }
 
-/** A failure for the mistakes that only code which is already stored may have. */
+/** A failure if new code has a misspelt name or a missing crdt type. Stored code may keep them. */
 export function newCodeInvalid(
   source: string,
   { handlers, missingType }: Succeeded

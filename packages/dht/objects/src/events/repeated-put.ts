@@ -1,11 +1,13 @@
-// Decides a put of code at a key that is taken. Such a put never writes, because only a deploy
-// changes code.
+// Decides a put of code at a key that already holds something. Such a put never writes, because
+// only a deploy changes code.
 //
-// It succeeds if the object has this code already, so that a program can put its object whenever it
-// starts. But success must not hide that a part of the put was dropped. So a value or a user has to
-// be what the object was created with, and an owner has to be its own: otherwise an author would
-// take a stranger's object for the one that she has described. Only the creator may bring a value,
-// which may be a guess at a secret.
+// The put succeeds if the object has this code already, so that a program can put its object
+// whenever it starts. But success must not hide that a part of the put was dropped. So the put's
+// value and user must be those that the object was created with, and its owner's key must be the
+// object's. Otherwise an author would mistake a stranger's object for her own.
+//
+// Only the creator may repeat a put with a value. For anybody else, success would confirm a guess
+// at a secret.
 import { type Failure, INITIAL_DIGITS, type PutRequest, type Sibling, sha256 } from '@halley/model'
 import { isCreator } from '../access/creator.ts'
 import { notOwner } from '../access/owners.ts'

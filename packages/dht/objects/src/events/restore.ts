@@ -8,9 +8,9 @@
 //
 // The object gets a new incarnation id, so it does not see the replica-local state (`local`) of an
 // earlier object under this key. The versions count as written now. With their old times they would
-// look like copies that have missed a deletion. So do their crdt fields, which an earlier removal
-// would otherwise undo. Only siblings keep their histories, because they have yet to be merged by
-// them.
+// look like copies that have missed a deletion. Their crdt fields count as written now too, because
+// an earlier removal would otherwise undo them. The exception is an object with siblings: their
+// fields keep their histories, which the merge still needs.
 //
 // An export made after a partition may have more versions than a put may leave, so only the limits
 // of a record apply.
@@ -85,6 +85,7 @@ export function restoreStep(facts: EventFacts<PutRequest>, { siblings }: ObjectR
   }
 }
 
+/** The only version of an imported object, as if a client had just written its state. */
 function asNewWrite({ key, record, now }: EventFacts, version: Sibling): Sibling {
   if (isOrdered(key)) return version
   if (!hasCrdtFields(version))

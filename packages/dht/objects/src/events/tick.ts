@@ -68,7 +68,8 @@ import {
 } from './timers.ts'
 
 /**
- * Is called before onTimer runs, with no `outcomes`, and again with its outcome (../steps/step.ts).
+ * The next step of a tick. next-step.ts calls it before onTimer runs, with no `outcomes`, and again
+ * with the outcome of onTimer (../steps/step.ts).
  */
 export function tickStep(facts: EventFacts<TickRequest>): Step {
   // Invariant 3.
@@ -99,11 +100,14 @@ function primaryStep(facts: EventFacts<TickRequest>): Step {
   const isDeleted = outcome?.ok === true && outcome.deleteSelf
   const supersedes = dotsOf(facts, version)
   const { content } = after
+  // No client has asked for this write. `derived` says so, and whether the state has changed.
   const derived = areSameBytes(content.state, version.state) ? 'unchanged' : 'changed'
   const actions = outcome?.ok ? outcome.timers : undefined
   const clears = actions?.filter(
     ({ type, name }) => type === 'clear' && version.timers?.some((one) => one.name === name)
   )
+  // The basis tells the record which version the write continues, and which of that version's
+  // timers onTimer has cleared, so that they do not return from a sibling.
   const basis = { version, siblings: facts.record.siblings, clears: clears ?? [] }
   const edit: Edit = isDeleted
     ? deletion(facts, version, supersedes)
@@ -120,9 +124,9 @@ function primaryStep(facts: EventFacts<TickRequest>): Step {
 }
 
 /**
- * Whether the timer runs. It does so even without an onTimer: the tick then fails (`checkTick`), so
- * that it is logged and retried. A stored version may have a default timer that its code does not
- * get. That one is removed.
+ * Whether the due timer invokes the code. It does so even without an onTimer: the tick then fails
+ * (`checkTick`), so that it is logged and retried. The exception is a default timer in a stored
+ * version whose code does not get one (`getsDefaultTimer`). `contentAfter` removes such a timer.
  */
 function takesTick({ code }: Sibling, { given: isDefault }: Timer): boolean {
   return code !== undefined && (!isDefault || getsDefaultTimer(code))
@@ -152,8 +156,10 @@ function contentAfter(
   const tooManyTimers = timersFull(schedule.timers)
   if (tooManyTimers !== undefined)
     return { content: afterFailedTick(version, tick, tooManyTimers, now), violation: tooManyTimers }
-  // Repeating timers are left out, because one side may make up for several of the other's ticks in
-  // one.
+  // Siblings with equal states count as one only if their digests `requests` are equal too. So the
+  // tick of a one-shot timer is added to that digest, like a client's request. The tick of a
+  // repeating timer is not: during a partition, one coordinator may make up in a single tick for
+  // several that the other has run. An ordered object has no siblings, and needs no digest.
   const isOneShot = version.timers?.some(
     ({ name, every }) => name === tick.name && every === undefined
   )
@@ -205,8 +211,8 @@ function contentWithoutTimers(version: Sibling, tick: Tick, failure?: TimerFailu
 }
 
 /**
- * A failure in the form in which it is stored. Those of an instance are in the log of its class
- * instead.
+ * A failure in the form in which it is stored. Undefined for an instance, whose failures are in the
+ * log of its class instead.
  */
 function failureToKeep(
   version: Sibling,

@@ -81,8 +81,8 @@ export function firstTimers(
 
 /**
  * The timers of a version that gets new code. It keeps those that the code can run, and those that
- * have failed are due at once. It gets a timer of Halley's only if the former code had no claim to
- * it, so a cleared one stays cleared.
+ * have failed are due at once. It gets the default timer `tick` or the timer `replicas` only if the
+ * former code did not qualify for that timer. So a timer that the object has cleared stays cleared.
  *
  * An instance of a class keeps its timers even if the new code has no onTimer. They fail until a
  * later version has one.

@@ -34,8 +34,8 @@ export interface Call {
 }
 
 /**
- * `comet.object` and `comet.queries` of a class (reads.ts). The key of a query function is the name
- * of its class.
+ * `comet.object` and `comet.queries` of a class (../ordered/reads.ts). The key of a query function
+ * is the name of its class.
  */
 export interface ReadCall extends InstanceRead {
   readonly id: number

@@ -186,6 +186,7 @@ export class Chains {
     }
   }
 
+  /** A failure if a late handler calls again, or if too many handlers are suspended already. */
   #refusal(existing: Chain | undefined): Failure | undefined {
     const { options, counts } = this.#init
     if (existing?.isLate) {
@@ -236,6 +237,7 @@ export class Chains {
     }
   }
 
+  /** Takes the call's operations from the object and its owning node, or returns a failure. */
   #charge({ request, facts, invocation }: Turn, call: Call, now: Millis): Failure | undefined {
     const { key } = request
     const { owner } = spenderOf(facts as EventFacts, invocation as Invocation)

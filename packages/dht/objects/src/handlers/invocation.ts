@@ -245,7 +245,9 @@ export interface Succeeded extends Costs {
    * leave open.
    */
   readonly isDefaultMerge?: true
-  /** They have left something open, so the versions stay siblings. */
+  /**
+   * The crdt types have left something open in such a default merge, so the versions stay siblings.
+   */
   readonly isConflict?: true
   /** The code is signed by an operator whom this node knows. */
   readonly privileged?: true

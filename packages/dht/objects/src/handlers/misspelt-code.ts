@@ -27,8 +27,8 @@ const RESERVED = [...HANDLER_NAMES, 'onJoin', 'onLeave', 'onRequest', 'onValidat
 export const REPLICATION_OPTIONS = ['n', 'r', 'w', 'lifetime', 'every']
 
 /**
- * `position` is the index of the argument with the options. A bundler may rename `comet` to
- * `comet2`.
+ * The calls whose options are checked. `owner` is the call's name in the error message. `position`
+ * is the index of the argument with the options. A bundler may rename `comet` to `comet2`.
  */
 const CALLS = [
   {

@@ -1,14 +1,17 @@
-// Finds the runs of handlers that a setting of this node would spoil unnoticed. A request that
-// exceeds a limit fails with its code, and is declined for that
-// (request-path/src/request/declining.ts). But a handler sees a refused call as an exception, and
-// an event continues after a failed tick, merge or upgrade. A put reports whether its signature
-// counts, and stores the node's default intervals with the object.
+// Decides when this node leaves an event to the object's next home, because one of its own settings
+// would silently change the result. ../turns/handler-runs.ts asks after each run of a handler.
 //
-// So the node leaves such an event to the next home. The last home that is up runs it anyway,
-// because all nodes may have the same setting.
+// A client's request that exceeds a lowered limit needs no such check: it fails with the limit's
+// code, and the node declines it for that (request-path/src/request/declining.ts). But in these
+// cases no request fails:
 //
-// On an open network, a home also leaves events to the next if it allows handlers fewer or shorter
-// calls than the default, or would give new code another default interval.
+// - A tick, a merge or an upgrade exceeds a lowered limit. The event continues after that failure.
+// - This node does not trust the key that has signed the code. A handler would see its refused call
+//   as an exception, and a put would report that its signature does not count.
+// - On an open network, this node allows handlers fewer or shorter calls than the default, or would
+//   store another default interval with new code.
+//
+// The last home that is up runs the event anyway, because all nodes may have the same setting.
 import {
   type Failure,
   HIGHEST_OBJECT_LIMITS,
@@ -66,7 +69,8 @@ export function settingInTheWay(
 ): Failure | undefined {
   const { event, signature, isDeployed } = invocation
   if (result.ok) {
-    // Even a permitted call counts, because a node that has made one can no longer decline.
+    // A successful run is checked if it loads new code, or is suspended for calls. Even calls that
+    // this node would permit are checked, because a node that has made one can no longer decline.
     if (!('chain' in result) && event !== 'put' && event !== 'load') return undefined
     if (signature !== undefined && !result.privileged) return UNKNOWN_SIGNER
     // In a private cluster, the tuning is the choice of the objects' own operator.

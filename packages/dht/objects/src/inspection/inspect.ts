@@ -38,6 +38,7 @@ import type { Chains } from '../handlers/chains.ts'
 import { handles } from '../steps/step.ts'
 import { ownerOf, type Turn } from '../turns/turn.ts'
 
+/** Builds the response. @param spent the object's budgets at this node (`budgetUsageOf`) */
 export function inspection(
   { record, quorum, list, leased = [], answers, attachments }: ReadObject,
   versions: readonly VersionSummary[],
@@ -71,7 +72,11 @@ function listedDots(copy: ObjectRecord | undefined): Dot[] | undefined {
   return copy && withoutEquals(reconciledSiblings(copy)).map(({ dot }) => dot)
 }
 
-/** @param versions with their owners verified */
+/**
+ * Summarizes each version. Error messages and the names of timers are left out unless the caller
+ * may see them.
+ * @param versions with their owners verified
+ */
 export function summaries(turn: Asking, versions: readonly Sibling[]): VersionSummary[] {
   const successors = successorsAmong(versions)
   // Replaced code comes first, because tools take the last version for the object.
@@ -95,7 +100,8 @@ export function summaries(turn: Asking, versions: readonly Sibling[]): VersionSu
 }
 
 /**
- * The error of a merge may quote the state of any version.
+ * The reasons why the object is stuck. Their messages are left out unless the caller may see the
+ * state of every version, because the error of a merge may quote any of them.
  * @param versions with their owners verified
  */
 export function visibleStuck(
@@ -128,8 +134,8 @@ export function maySeeNames(
 }
 
 /**
- * A gateway passes the whole answer on to whoever has signed the request, so a signature must not
- * gain the rights of its node.
+ * A signed request with only the rights of its signature, and none of its node's. A gateway passes
+ * the whole answer on to the signer, who must not see what only the node may.
  */
 function asSigner(turn: Asking): Asking {
   if (claimOf(turn.request) === undefined) return turn
@@ -180,6 +186,7 @@ interface Accounts {
   readonly room?: ((owner: NodeId) => OwnerStorage) | undefined
 }
 
+/** What the object and its owning node have used at this node: CPU, bytes, calls and storage. */
 export function budgetUsageOf(
   { spending, chains, options, room = () => NO_ROOM }: Accounts,
   { record, local, attachments }: Pick<ReadObject, 'record' | 'local' | 'attachments'>,

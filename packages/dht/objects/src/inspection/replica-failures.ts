@@ -1,6 +1,6 @@
 // The failures of timers with on: 'replica' at this node, for inspections. An inspection comes to
-// the object's coordinator, which is one of the replicas. They stay in memory, because a tick at a
-// replica must not make a new version of the object.
+// the object's coordinator, which is one of the replicas. The failures are kept only in memory,
+// because a tick at a replica must not make a new version of the object.
 
 import { LruMap } from '@halley/basics'
 import { type Key, type Sibling, TIMERS, type TimerFailure } from '@halley/model'
@@ -48,8 +48,8 @@ function programOf({ born, code }: Sibling): string {
 }
 
 /**
- * The failures with this one in place of the timer's last, or with none of that timer. Cleared
- * timers could add up, so the oldest go.
+ * Replaces the timer's last failure with `failure`, or removes it if `failure` is absent. Only the
+ * latest TIMERS entries are kept, because those of cleared timers could add up.
  */
 export function withFailure(
   failures: readonly TimerFailure[],

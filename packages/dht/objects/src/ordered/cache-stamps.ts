@@ -63,6 +63,7 @@ export class CacheStamps {
     if (stamp !== undefined) this.#record(turn, dot, stamp)
   }
 
+  /** The stamp of the heap, if it belongs to the version and the term that the turn has read. */
   #stampOf({ request, facts }: Turn): number | undefined {
     const [found, version] = [this.#stamped.get(request.key), facts?.live[0]]
     if (found === undefined || !('dot' in found) || version === undefined) return undefined

@@ -51,7 +51,10 @@ export interface ReadAnswer {
   readonly result: CallResult | Failure
   /** What the read adds to the usage of its reader, so that a visitor pays for it. */
   readonly usage: Usage
-  /** A summary of the result, for those who follow it. It takes a hash, so it is made on demand. */
+  /**
+   * A summary of the result, for a watcher or a room's connection that follows its changes. It
+   * takes a hash, so it is made on demand.
+   */
   readonly seen: () => SeenRead
 }
 
@@ -243,8 +246,9 @@ export function stepsOfFailure({ details }: Failure): number {
 }
 
 /**
- * The failure of the reading method itself, which cannot catch it. Otherwise a short outage could
- * be taken for a result, or fail a message for good.
+ * The failure for an instance that could not be read. It fails the reader's whole event, and the
+ * method cannot catch it. Otherwise a short outage could be taken for a result, or fail a message
+ * for good.
  */
 export function unreachable(key: Key, why: string): Failure {
   return {

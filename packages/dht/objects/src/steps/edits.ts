@@ -78,8 +78,8 @@ export function ownEdit(facts: EventFacts, sibling: Sibling, outcome: Succeeded)
   if ((timers ?? outcome.timers) !== undefined)
     Object.assign(content, applyTimerActions(timers, outcome.timers, facts))
   const basis = basisOf(facts, sibling)
-  // A changed state may stay a sibling, which must not get a timer that it has cleared from the
-  // other side.
+  // The edit records which timers the handler has cleared. A changed state may stay a sibling, and
+  // must not get such a timer back from a concurrent version.
   const clears = outcome.stateChanged
     ? outcome.timers?.filter(({ type }) => type === 'clear')
     : undefined
@@ -127,8 +127,8 @@ export function storedAs(facts: EventFacts, sibling: Sibling): readonly Sibling[
 
 /**
  * The edit that deletes a version. If its code has replaced other code, the tombstone keeps it for
- * the upgrade of a concurrent write. Where storage is short, it is more important that the deletion
- * frees it.
+ * the upgrade of a concurrent write. The tombstone keeps no code if storage is half full, because
+ * freeing space matters more then.
  */
 export function deletion(facts: EventFacts, version: Sibling, supersedes: readonly Dot[]): Edit {
   const bare = tombstone(facts.now, version)
@@ -136,7 +136,8 @@ export function deletion(facts: EventFacts, version: Sibling, supersedes: readon
   if (!hasReplacedCode || isOrdered(facts.key) || facts.isHalfFull?.(version.owner))
     return { supersedes, content: bare }
   const { code, predecessors } = version
-  // Replicas vote for every version with code that has not expired (model/src/record/seniority.ts).
+  // The tombstone is marked as expired. Otherwise replicas would vote for it among rivals, as they
+  // do for every unexpired version with code (model/src/record/seniority.ts).
   const content = { ...bare, ...defined({ code, predecessors }), expiresAt: 0 }
   return { supersedes, content, basis: basisOf(facts, version) }
 }
@@ -150,7 +151,7 @@ export function tombstone(
     state: new Uint8Array(0),
     born,
     ...(owner === undefined ? {} : { owner }),
-    // It keeps an old proof of the owner from creating the object again.
+    // The ownership stays, so that an old proof of the owner cannot create the object again.
     ...(ownership && { ownership }),
     writtenAt: now,
     ...(quorum === undefined ? {} : { quorum })

@@ -65,14 +65,16 @@ export function isAhead(request: TurnRequest, record: ObjectRecord): boolean {
 
 /**
  * Whether the edits need the permission of the client's node, because they must not be applied
- * twice or late.
+ * twice or late. They need it in three cases:
  *
- * They need it if they supersede values that the client's context does not cover. They also need it
- * if a handler has run or the request has conditions: a second coordinator would find what the
- * first one wrote, and run the handler on that, or tell the client that a condition failed. A put
- * without a context needs it even at a free key, because a second coordinator would replace
- * whatever was written after the first. Events without a client may be repeated, because their
- * edits supersede exactly what they were made from. So may the entries of a topic.
+ * - They supersede values that the client's context does not cover.
+ * - A handler has run, or the request has conditions. A second coordinator would find what the
+ *   first one wrote, and run the handler on that, or tell the client that a condition failed.
+ * - A put has no context, even at a free key. A second coordinator would replace whatever was
+ *   written after the first.
+ *
+ * Events without a client need none, because their edits supersede exactly what they were made
+ * from. The entries of a topic may be repeated too.
  */
 export function needsPermission(
   { request, record, outcomes }: EventFacts,
@@ -114,6 +116,7 @@ export function nextStep(facts: EventFacts, orderedRules: OrderedRules): Step {
   return isDryRun(facts.request) ? dryRunStep(facts, step) : step
 }
 
+/** The event's own step, with the settings in its new state checked and applied. */
 function replicatedStep(facts: EventFacts): Step {
   const step = stepOf(facts)
   if (step.do !== 'commit') return step
@@ -152,6 +155,7 @@ function dryRunStep({ live }: EventFacts, { edits, quorum }: CommitStep): Step {
   return { do: 'commit', edits: [], quorum, answer }
 }
 
+/** Checks the request's conditions, upgrades an outdated instance, and then runs the event. */
 function stepOf(facts: EventFacts): Step {
   const unmet = preconditionFailure(facts)
   const refusal =

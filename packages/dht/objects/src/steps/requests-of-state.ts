@@ -1,6 +1,9 @@
-// Notes in each new version which request has made its state, so that equal results of different
-// requests do not count as one (model/src/record/reconcile.ts). Creations and deploys need no note:
-// run twice, they are one change.
+// Notes in each new version which request has made its state (model/src/record/reconcile.ts). Two
+// concurrent increments from 4 both give 5, and the note keeps them from counting as one version.
+// Creations and deploys need no note, because they are one change even if they run twice.
+//
+// A plain value that was put without a context or a condition is marked `isBlind` instead. Such
+// values do not conflict: readers get the latest.
 import {
   areSameBytes,
   type Content,
@@ -36,7 +39,10 @@ function isBlind(request: PutRequest): boolean {
   return replacesUnseen(request) && match === '*' && noneMatch === undefined
 }
 
-/** The same at each coordinator that may run the request. Without an id, only one does. */
+/**
+ * An id of the request that is the same at each coordinator that may run it. A request without an
+ * attempt or a serial number runs at only one coordinator, so the event's seed will do.
+ */
 function idOfRequest({ caller, seed }: EventFacts): string | undefined {
   if (caller.attempt !== undefined) return namesOfAttempt(caller, caller.attempt)[0]
   return caller.serial === undefined ? seed() : `${caller.id} ${caller.serial}`

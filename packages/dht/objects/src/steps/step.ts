@@ -75,18 +75,20 @@ export interface EventFacts<Request extends TurnRequest = TurnRequest> {
   /** The object, reconciled from a quorum. */
   readonly record: ObjectRecord
   /**
-   * The object's live versions (neither deleted nor expired), with the latest write last. One
-   * stands for all that count as one.
+   * The object's live versions (neither deleted nor expired), with the latest write last. Equal
+   * versions appear only once (../versions/distinct-versions.ts).
    */
   readonly live: readonly Sibling[]
   /**
-   * If the record has siblings: the stored versions that each live one stands for, by its `dot`
-   * object, which its copies share.
+   * Present if there are siblings: for each live version, the dots of the stored versions that it
+   * stands for. The key is the version's `dot` object, by identity, which copies of the version
+   * share.
    */
   readonly standsFor?: ReadonlyMap<Dot, readonly Dot[]>
   /**
-   * Present if the versions do not count alike. Then `live` has only those that rivals.ts and
-   * current-versions.ts select, in their order.
+   * Present if the key has rivals, or if the event passes over some versions, such as those with
+   * replaced code. Then `live` has only those that rivals.ts and current-versions.ts select, in
+   * their order.
    */
   readonly rivalry?: Rivalry | undefined
   /**
@@ -146,6 +148,7 @@ export type Step =
       readonly upgradedState?: EncodedValue
       /** Whether selectReplicas runs after the commit. */
       readonly selects?: true
+      /** How a tick at this replica has ended, for inspections. */
       readonly ticked?: ReplicaTick
       /** The nodes that selectReplicas has chosen. */
       readonly chosen?: readonly NodeId[]
@@ -197,9 +200,9 @@ export function unlessSiblingsFull(facts: EventFacts, step: CommitStep): Step {
 }
 
 /**
- * A client's edit that also supersedes the deleted and expired versions of its object, as a put of
- * a new object does. No onMerge gets those, so they would keep their room for ever. One stays if a
- * concurrent write still needs its code.
+ * Makes a client's edit also supersede the deleted and expired versions of its object, as a put of
+ * a new object does. No onMerge gets those, so they would take up room for ever. Such a version
+ * stays if a concurrent write still needs its code.
  */
 function withEnded({ record, now, rivalry }: EventFacts, edit: Edit): Edit {
   if (edit.derived !== undefined) return edit

@@ -1,8 +1,8 @@
 // Mailboxes serialize the events of each object. Each key has a gate, a lock that admits one turn
 // (the execution of an event) at a time. The other turns wait in a bounded queue.
 //
-// A turn that waits for other instances "steps aside" (reads.ts): it releases the gate, but until
-// it has ended, the gate admits only turns that change nothing.
+// A turn that waits for other instances "steps aside" (../ordered/reads.ts): it releases the gate,
+// but until it has ended, the gate admits only turns that change nothing.
 
 import { TransitMap } from '@halley/basics'
 import type { Actor, Key } from '@halley/model'
@@ -20,7 +20,9 @@ interface Gate {
   changes: number
   /** Turns that are reading, waiting or inside. */
   present: number
-  /** The actor of the object's last write. */
+  /**
+   * The actor (replica id) of the object's last write, from which a shared commit predicts dots.
+   */
   actor: Actor | undefined
 }
 
@@ -172,6 +174,7 @@ export class Mailboxes {
     return next
   }
 
+  /** Takes the first queued turn that has stepped aside, or that may overtake those that have. */
   #takePassing(queue: number[], aside: ReadonlySet<number>): number | undefined {
     const index = queue.findIndex(
       (turn, at) => aside.has(turn) || this.#mayOvertake(turn, at === 0, aside)

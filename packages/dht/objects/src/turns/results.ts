@@ -131,8 +131,9 @@ export class Results {
 }
 
 /**
- * A node leaves an event to the next if it exceeds a lowered limit (../handlers/own-settings.ts).
- * If the object stays stuck, that limit is the cause.
+ * The failure, with the code of the exceeded limit in place of NO_REPLICA. A node leaves an event
+ * to the next home if it exceeds a lowered limit (../handlers/own-settings.ts). If the object stays
+ * stuck, that limit is the cause to report.
  */
 function causeOf(failure: Failure): Failure {
   const exceeded = failure.code === 'NO_REPLICA' ? failure.details?.exceeded : undefined
@@ -140,8 +141,8 @@ function causeOf(failure: Failure): Failure {
 }
 
 /**
- * Why a merge in the background has run handlers, but written nothing. If all have succeeded, only
- * the number of timers is left (../events/merge.ts).
+ * Why a merge in the background has run handlers, but written nothing. If all of them have
+ * succeeded, the only possible reason is too many timers (../events/merge.ts).
  */
 function mergeFailureOf({ request, outcomes, commit }: Turn): Failure | undefined {
   if (request.op !== 'merge' || outcomes.length === 0 || commit !== undefined) return undefined

@@ -80,6 +80,7 @@ export interface TurnBatch {
 export interface Reading {
   /** How long it has waited for reads. The time in which its handler runs does not count. */
   waitedMs: Millis
+  /** Opaque data of the sandbox, which gets it back when the handler resumes (`Waiting.begun`). */
   readonly begun: unknown
   /** The results of the reads. Recorded only for a watcher, or for a room's connection. */
   readonly seen: SeenRead[]
@@ -165,7 +166,7 @@ export interface Turn {
    * event.
    */
   copies?: readonly NodeId[]
-  /** What happens to the extra copies after the commit. */
+  /** The parts of the commit step that are used after the commit. */
   afterwards?: Pick<CommitStep, 'selects' | 'ticked' | 'chosen' | 'violation'> | undefined
   /** The write, and the answer once it is durable. */
   commit?: Commit | undefined
@@ -327,10 +328,11 @@ export const SINGLE_REPLICA = { n: 1, r: 1, w: 1 }
 const SCOPE_OF_CALLS: ReadScope = { everyone: false, maybeNew: false, narrow: true }
 
 /**
- * How many replicas the request has to read. `narrow`: only R homes, as long as they agree.
- * `maybeNew`: fallbacks alone may decide that there is no object. `shared`: a read that has just
- * begun for another watcher will do. `mayDecline`: this node may leave the request to the
- * coordinator.
+ * How many replicas the request has to read. `ReadScope` explains all fields; the main ones are:
+ * - `narrow`: only R homes, as long as they agree.
+ * - `maybeNew`: fallbacks alone may decide that there is no object.
+ * - `shared`: a read that has just begun for another watcher will do.
+ * - `mayDecline`: this node may leave the request to the coordinator.
  */
 export function scopeOf(request: TurnRequest, everyone: boolean): ReadScope {
   if (request.op === 'call' && !everyone && !isForWatcher(request)) return SCOPE_OF_CALLS

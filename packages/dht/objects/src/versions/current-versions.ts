@@ -1,4 +1,5 @@
-// Decides which concurrent versions of an object an event sees.
+// Decides which concurrent versions of an object an event sees. It adds these rules to those for
+// rivals (rivals.ts), when a turn builds its facts:
 //
 //   1. A version whose code a deploy has replaced is passed over, until it has been upgraded
 //      (../events/catch-up.ts).
@@ -24,6 +25,7 @@ import { hasOwner, type Owners } from '../access/owners.ts'
 import type { TurnRequest } from '../turns/turn-request.ts'
 import { type Selection, select } from './rivals.ts'
 
+/** The live versions that the event sees and, if it passes over any, which (`rivalry`). */
 export function selectCurrent(
   event: Parameters<typeof select>[0],
   record: ObjectRecord,
@@ -49,6 +51,7 @@ export function selectCurrent(
   const outranked = selected.rivalry?.outranked ?? losers
   const deciding = live.filter(({ born }) => !outranked.has(born))
   const isForRival = deciding.some(({ born }) => losers.has(born))
+  // Of the versions with replaced code, keep those that this event is to upgrade.
   const replaced = byCode.replaced.filter(({ version, successor }) => {
     if (ended.includes(successor)) return !isForRival && !losers.has(version.born)
     // An outranked predecessor takes no part in most events, so only a merge upgrades it.

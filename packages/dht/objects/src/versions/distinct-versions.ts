@@ -1,5 +1,6 @@
-// Gives an event one version in place of all that count as one (model/src/record/reconcile.ts). It
-// remembers the stored versions behind each, because a write has to supersede them all.
+// Shows an event one version in place of several equal ones, such as two coordinators write for the
+// same request (model/src/record/reconcile.ts says which count as one). `standsFor` remembers the
+// stored versions behind each, because a write has to supersede them all.
 import { combine, type Dot, groupByState, type Sibling, shareSettings } from '@halley/model'
 import { dotsOf } from '../steps/edits.ts'
 import type { EventFacts } from '../steps/step.ts'
@@ -33,7 +34,8 @@ export function afterUpgrades<Facts extends EventFacts>(
   versions: readonly Sibling[],
   upgraded: EventFacts['made']
 ): Facts {
-  // An onUpgrade may have set a timer that a client has moved since.
+  // The siblings share their settings again, because an onUpgrade may have set a timer that a
+  // client has moved since.
   const live = shareSettings(versions)
   const made = new Map<Sibling, readonly Dot[]>()
   for (const [at, version] of versions.entries()) {

@@ -143,6 +143,7 @@ function takesPart({ request, caller }: Event, rival: Sibling, own: readonly Sib
   }
 }
 
+/** Whether the version takes part in deciding the event: it is not that of an outranked rival. */
 export function hasSay(
   { rivalry }: Pick<Versions, 'rivalry'>,
   { born }: Pick<Sibling, 'born'>
@@ -162,7 +163,7 @@ export function isPassedOver({ rivalry }: Pick<Versions, 'rivalry'>, dot: Dot): 
   return rivalry?.passedOver.some((version) => sameDot(version.dot, dot)) === true
 }
 
-/** The versions whose `local` is kept. */
+/** The live versions and those that the event passes over. The `local` of all of them is kept. */
 export function present({ live, rivalry }: Selection): readonly Sibling[] {
   return rivalry === undefined ? live : [...rivalry.passedOver, ...live]
 }
