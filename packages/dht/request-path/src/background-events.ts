@@ -51,6 +51,7 @@ export class BackgroundEvents {
   }
 
   /**
+   * The objects core has ended a background event. Tells the part of replication that asked for it.
    * @param done false if the object could not be read or written, or its handler could not run
    * @param failure why not, or why a merge that is done has left the versions as they were
    */

@@ -63,6 +63,7 @@ export class Calls {
     this.#init = init
   }
 
+  /** Executes one call. The handler gets its result through `called`. */
   make(effect: CallEffect, now: Millis): void {
     const { key, call } = effect
     const { replication } = this.#init
@@ -103,6 +104,7 @@ export class Calls {
     return { nodes, unreachable: nodes.filter((node) => !list.includes(node) || isDown(node)) }
   }
 
+  /** A get or a put of the object's own key at named nodes, which must be on the key's `list`. */
   #askNodes(effect: CallEffect, list: readonly NodeId[]): void {
     const { key, call } = effect
     const nodes = [...new Set(call.nodes)]
@@ -191,7 +193,10 @@ function replyOf(response: ClientResponse): Uint8Array | undefined {
   return response.ok && response.op === 'get' ? response.replies.at(-1)?.value : undefined
 }
 
-/** A handler gets one value, so it cannot read conflicting versions. */
+/**
+ * The response's failure, if any. Conflicting versions count as a failure too, because a handler
+ * can receive only one value.
+ */
 function failureOf(key: Key, response: ClientResponse): Failure | undefined {
   if (!response.ok) return response.failure
   const hasNoValue = response.op === 'get' && isConflict(response.replies)

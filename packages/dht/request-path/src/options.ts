@@ -21,7 +21,7 @@ export interface DhtOptions
   readonly placement: Placement
   /** This node takes part in the overlay without storing. */
   readonly isVisitor?: boolean
-  /** As much of `quorum` as the program has named. Default: all of it. */
+  /** The quorum as far as the program has set it explicitly. Default: all of `quorum`. */
   readonly namedQuorum?: Quorum
 }
 

@@ -15,12 +15,14 @@ export interface Parts {
   readonly objects: Objects
   readonly replication: Replication
   readonly standings: Standings
+  /** What earlier requests have shown about the handlers of each key. */
   readonly traits: KeyTraits
   readonly proofs: Proofs
   readonly now: () => Millis
   readonly wall: () => Millis
   /** This node's network coordinates, which the requests of its clients carry. */
   readonly coordinates: () => Coordinate | undefined
+  /** A new id for a turn, which is one execution of an event in the objects core. */
   readonly nextTurn: () => number
   /**
    * The reason why this node may not coordinate now, or undefined.

@@ -27,14 +27,14 @@ export interface StallsInit {
 }
 
 /**
- * A disk hangs if it completes no write for this long. With an election, the others then have taken
- * over within ten seconds.
+ * A disk hangs if it completes no write for this long. Even with a Raft election, other nodes then
+ * have taken over within ten seconds.
  */
 export const DISK_HANGS_MS = 4_000
 
 /**
- * With these a stalled node declines requests. The origin treats them like those of a failed disk
- * or worker.
+ * The failures with which a stalled node declines requests. The origin treats them like those of a
+ * failed disk or worker.
  */
 const FAILURES: Record<StalledPart, Failure> = {
   disk: { code: 'STORAGE_FAILED', message: 'the disk of this node hangs' },
@@ -59,7 +59,7 @@ interface Notice {
 export class Stalls {
   readonly #init: StallsInit
   readonly #symptoms = new Set<Symptom>()
-  /** The worst of them. */
+  /** This node's worst symptom, or undefined if it has none. */
   #own: Symptom | undefined
   readonly #sent = new LruMap<NodeId, Notice>(PEERS)
   readonly #received = new LruMap<NodeId, Notice>(PEERS)

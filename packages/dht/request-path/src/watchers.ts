@@ -1,6 +1,7 @@
 // Watches: clients of this node that wait for objects to change. Each asks for the next state of an
 // object, and gets it when there is one that it has not seen. A watcher is `resting` if it is up to
-// date, and `behind` if it needs a get:
+// date, and `behind` if it needs a get. A client's first request has no cursor, and its later ones
+// do:
 //
 //   the first state ──► behind ──get──► answered
 //   a later one ──► resting ──news──► behind ──get──► something new: answered
@@ -75,6 +76,7 @@ interface Watcher {
    * client may have written since they began.
    */
   readonly since: number
+  /** The last state that the watcher has seen. Undefined before its first. */
   seen: WatchCursor | undefined
   isGone: boolean
   /** Other watchers with the same view, which its next get answers too. */
@@ -102,6 +104,7 @@ interface Watched {
    */
   roundAt: Millis
   emptyRounds: number
+  /** The time of the next round, or infinity if none is scheduled. */
   nextRound: Millis
   cancelRound: Cancel
 }
@@ -300,6 +303,10 @@ export class Watchers {
     return watched
   }
 
+  /**
+   * Answers the watcher if the state is new to it, and otherwise lets it rest. A network failure
+   * counts as a state only once it has lasted for FAILING_MS.
+   */
   #serve(watched: Watched, watcher: Watcher, seen: WatchCursor): void {
     const { failingSince } = watched
     const isReported = failingSince === undefined || this.#init.now() - failingSince >= FAILING_MS
@@ -345,6 +352,7 @@ export class Watchers {
     watched.cancelRound = this.#rounds.set(at, 'watchers are looked through', watched)
   }
 
+  /** Moves the resting watchers that have missed a change to `behind`, and starts their gets. */
   #runRound(watched: Watched): void {
     watched.nextRound = Number.POSITIVE_INFINITY
     watched.roundAt = this.#init.now()

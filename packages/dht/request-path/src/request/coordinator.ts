@@ -85,6 +85,7 @@ interface OpenTurn {
   readonly requester: Requester
   readonly request: ClientRequest
   readonly receivedAt: Millis
+  /** What the turn has done so far. That decides whether it may still decline. */
   effect:
     | 'none'
     /** It has begun a write. */
@@ -95,6 +96,7 @@ interface OpenTurn {
     | 'recalled'
 }
 
+/** A get that is first answered from this node's copy, for its origin to check (plan.ts). */
 interface CheckedGet {
   readonly request: ClientRequest
   readonly caller: Caller
@@ -444,6 +446,7 @@ export class Coordinator {
     return isNodesOwn(failure) || failure === OUT_OF_TURN ? declined(told, TROUBLE, cleared) : told
   }
 
+  /** Whether the failure comes from a limit that a node with the same settings would reach too. */
   #isLimit(key: Key, failure: Failure): boolean {
     const { objects, options } = this.#init
     const { code, details } = failure
@@ -461,6 +464,7 @@ export class Coordinator {
   }
 }
 
+/** Whether the failed turn has had no effect: it began none, or its write stored nothing. */
 function hasDoneNothing({ effect }: OpenTurn, { code, details }: Failure): boolean {
   return (
     effect === 'none' ||

@@ -38,10 +38,10 @@ export function isLimit({ code, details }: Failure): boolean {
   return details?.method === undefined && LIMIT_CODES.test(code) && code !== 'WALL_CLOCK_EXCEEDED'
 }
 
-/** Whether another node may serve the request. */
+/** Whether the failure is this node's own, so that another node may serve the request. */
 export function isNodesOwn(failure: Failure): boolean {
-  // The read has looked for the context's versions at all homes, so the next node would only look
-  // again.
+  // CONTEXT_AHEAD does not count: the read has looked for the context's versions at all homes, so
+  // the next node would only look again.
   return (causeOf(failure) !== undefined && failure.code !== 'CONTEXT_AHEAD') || isLimit(failure)
 }
 

@@ -93,11 +93,12 @@ export class Failover {
       return { do: 'ask next' }
     }
 
-    // A first attempt that its retry has overtaken must not go on to a node that might miss the
-    // retry's receipt.
+    // A doubt about a first attempt means that its own retry has overtaken it. Such an attempt must
+    // not go on to a node that might miss the retry's receipt.
     if (isDoubt(failure) && !route.caller.attempt?.elapsedMs) return refuse(route, failure)
     if (cleared !== undefined) failures.cleared = [...failures.cleared, [by, cleared]]
-    // The node may have run an attempt after the one whose refusal a later node remembers.
+    // A node in doubt that has not cleared the retry (receipts.ts) may have run an attempt. So even
+    // a refusal that a later node remembers does not prove that nothing was written.
     if (cleared === undefined && isDoubt(failure)) failures.isOutcomeUnknown = true
 
     const hasDoneNothing = isDecline || isDoubt(failure) || isHarmless(route, failure)
@@ -235,7 +236,7 @@ function tellsMore(failure: Failure, earlier: Failure | undefined): boolean {
   if (isDoubt(earlier)) return failure.code === 'BUSY'
   if (isLimit(earlier)) return false
   if (earlier.code !== 'BUSY') return true
-  // If the homes are busy, the next node is no home, so they withhold their copies from it. That
-  // tells the client nothing new.
+  // After all homes were busy, the next node is no home, and the homes withhold their copies from
+  // it. That failure tells the client nothing new.
   return failure.details?.withheld === undefined && !isDoubt(failure)
 }

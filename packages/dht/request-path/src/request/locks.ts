@@ -60,7 +60,7 @@ interface Lock {
   allowance?: Claim['allowance']
   /** The ids of the holder's claims. */
   ids: Set<number>
-  /** The end of the holder's lease. From then on, it loses the lock to those that wait. */
+  /** The end of the holder's lease. After it, the lock passes to the next claim. */
   until: Millis
   waiting: Claim[]
   /** A check of the lock is scheduled (`tick`). */
@@ -89,15 +89,15 @@ const CHECK_MS = 250
  */
 const USABLE_LEASE = 0.8
 
-/** The claims that a lock may have when a peer adds one. */
+/** A peer's claim is refused if the lock has this many already. */
 const CLAIMS = 4_096
 
 /** Keys whose last loan is remembered. */
 const LENT_KEYS = 10_000
 
 /**
- * The milliseconds for which a stranger may keep others waiting, over all keys. Beyond them it is
- * lent nothing.
+ * The milliseconds for which a stranger may keep others waiting, over all keys. A stranger that has
+ * used them up is lent no lock.
  */
 const WAITING: Rate = { size: 3_000, gain: 10, everyMs: 1_000 }
 const STRANGERS = 256
@@ -157,8 +157,9 @@ export class Locks {
 
   /**
    * Whether the turn has to read all homes, because another node may have coordinated the key just
-   * before it. That node's write need not be in this node's copy yet. Without conditions only the
-   * first turn does: such reads are slow, and on a busy key they would cause more loans.
+   * before it. That node's write need not be in this node's copy yet. Of the turns without
+   * conditions, only the first reads all homes: such reads are slow, and on a busy key they would
+   * cause more loans.
    */
   followsAnother(turn: number): boolean {
     const held = this.#turns.get(turn)
@@ -179,7 +180,8 @@ export class Locks {
     this.#withdraw(held.key, this.#init.self, turn)
   }
 
-  /** @param earlier the nodes that precede this one in the key's list */
+  /** Borrows the lock of the first earlier node that answers. `done` gets that node if it refuses.
+   * @param earlier the nodes that precede this one in the key's list */
   #borrow(
     held: Held,
     earlier: readonly NodeId[],
@@ -248,6 +250,7 @@ export class Locks {
     })
   }
 
+  /** The stranger's allowance (see WAITING). Undefined for a node that is no stranger. */
   #allowanceOf(node: NodeId, list: readonly NodeId[]): TokenBucket | undefined {
     const { options, isDown, now } = this.#init
     if (mayExport(options, node) || isAmongFirst(options.quorum.n, list, node, isDown))
@@ -310,6 +313,7 @@ export class Locks {
     this.#grant(lock, claims)
   }
 
+  /** Schedules a check of the lock, if it is lent to a peer or a claim waits for it. */
   #watch(lock: Lock): void {
     if (lock.isWatched || (lock.holder === this.#init.self && lock.waiting.length === 0)) return
     lock.isWatched = true

@@ -88,8 +88,8 @@ const ABANDONED: Failure = {
 }
 
 /**
- * Nodes that withhold their copies, or name a coordinator that is not on the list, know nodes that
- * this one does not.
+ * Whether the failure suggests that this node's preference list is outdated: other nodes have
+ * withheld their copies, or have named a coordinator that is not on the list.
  */
 function showsOutdatedList({ code, details }: Failure, list: PreferenceList): boolean {
   if (code === 'READ_QUORUM_UNMET') return details?.withheld !== undefined
@@ -164,8 +164,8 @@ export class Origin {
     return this.#init.isJoining?.() === true
   }
 
-  // Two coordinators may both write a put with a context. The serial shows that their versions are
-  // one request.
+  // Gives a put with a context, but without an id, a serial number. Two coordinators may both write
+  // such a put, and the serial shows that their versions come from one request.
   #withSerial(request: ClientRequest, caller: Caller): Caller {
     const hasContext =
       request.op === 'put' && request.value !== undefined && request.context !== undefined
@@ -176,7 +176,8 @@ export class Origin {
     }
   }
 
-  // The get has no effect, so nobody has to recognize its retries.
+  // Answers a get from this node's own copy. The get has no effect, so its `attempt` is dropped:
+  // nobody has to recognize its retries.
   #readOwnCopy(route: Route, request: GetRequest): void {
     const { attempt: _, ...caller } = route.caller
     route.state = 'asking'
@@ -317,9 +318,9 @@ export class Origin {
     route.cancelWait = this.#deadlines.set(now() + PING_AFTER_MS, 'a ping is late', due)
   }
 
-  // Pings the homes that would be asked next. It skips those that are known to answer promptly: one
-  // lost ping would make such a home seem down, and the node that coordinates in its place would
-  // write siblings. It also skips those that it would have to dial.
+  // Pings the homes that would be asked next. Homes that are known to answer promptly are skipped:
+  // one lost ping would make such a home seem down, and the node that coordinates in its place
+  // would write siblings. Homes without an open connection are skipped too.
   #pingHomes(route: Route): void {
     const { replication, options, self } = this.#init
     const { state, asked, list, tried } = route
@@ -517,7 +518,8 @@ export class Origin {
   }
 
   tick(now: Millis): void {
-    // First, so that a request whose coordinator has timed out moves on instead of pinging it.
+    // RPCs expire first, so that a request whose coordinator has timed out moves on instead of
+    // pinging it.
     this.#init.replication.expire(now)
     for (const due of this.#deadlines.due(now)) {
       const route = this.#routes.get(due.id)

@@ -185,6 +185,7 @@ function mayServeItself(progress: Progress, view: OriginView): boolean {
   return coordinator !== self && !traits.has(request.key, declinedTrait(request))
 }
 
+/** Whether the get may be answered from the coordinator's own copy, and checked by other homes. */
 function mayBeChecked(
   { request, caller }: Progress,
   { quorum: { n, r, w }, traits }: OriginView
@@ -196,8 +197,8 @@ function mayBeChecked(
 }
 
 /**
- * Whether the request is a put of a plain value with a context. Those without one meet at the
- * coordinator, so that each replaces the last.
+ * Whether the request is a put of a plain value with a context. Any home may coordinate that, as in
+ * Dynamo. Puts without a context all go to the coordinator, so that each replaces the last.
  */
 function isDynamoPut(request: ClientRequest): boolean {
   return request.op === 'put' && request.code === undefined && !replacesUnseen(request)
@@ -211,7 +212,7 @@ function isOrdinaryGet(request: ClientRequest): boolean {
   return isGetOrCall(request) && request.alone !== true && !('source' in request)
 }
 
-/** Whether the request rules out whatever is optimistic. */
+/** Whether only the coordinator may serve the request, which rules out the optimistic ways. */
 function needsCoordinator(
   request: ClientRequest,
   { attempt, capability, object }: Caller

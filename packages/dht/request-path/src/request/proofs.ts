@@ -161,8 +161,8 @@ export class Proofs {
     const expired = expiryFailure(claims, this.#wall())
     if (expired !== undefined) return expired
     // A replayed proof must not repeat a write or a call, so those get an `attempt`, by which the
-    // coordinator recognizes a retry. The caller's own takes precedence. It has the signed
-    // lifetime, because a put's `expiresAt` differs in each attempt.
+    // coordinator recognizes a retry. An `attempt` that the caller has sent takes precedence. The
+    // attempt gets the signed lifetime, because a put's `expiresAt` differs in each attempt.
     if (request.op === 'get' || request.op === 'inspect') return { ...caller, user }
     const lifetime =
       request.op === 'put' && ttl !== undefined && ttl !== 'keep' ? { ttlMs: durationMs(ttl) } : {}
@@ -306,9 +306,10 @@ function signedPart(request: ClientRequest): string {
       Pick<GetRequest, 'payload' | 'watching' | 'ownCopy' | 'instance'> &
       Pick<DeleteRequest, 'force'>
   >
-  // Nodes add these. `hasSignedOptions` checks the first three. `watching` and `ownCopy` never let
-  // a get change more. Nor does `ownedBy`. A `claim` has its own signature, and `force` is not the
-  // user's right. The proof's own `unnamed` overrides the request's.
+  // These fields are not signed, because nodes add them. `hasSignedOptions` checks the first three.
+  // `watching` and `ownCopy` never let a get change more. Nor does `ownedBy`. A `claim` has its own
+  // signature, and `force` is not the user's right. The proof's own `unnamed` overrides the
+  // request's.
   const {
     quorum: _quorum,
     expiresAt: _end,

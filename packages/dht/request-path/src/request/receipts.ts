@@ -15,8 +15,9 @@
 // object. It is also in doubt if another node precedes this one in the key's list.
 //
 // A node in doubt declines the retry (declining.ts), because the next one may remember the answer.
-// A node that declines a retry, and would remember any attempt that it has run, "clears" it. Later
-// nodes then disregard that node, and its writes so far.
+// A node that declines a retry, and would remember any attempt that it has run, "clears" it. That
+// vouches that the node has run no earlier attempt. So later nodes disregard that node and its
+// writes so far when they look for reasons to doubt.
 //
 // A retry may also overtake its first attempt, which then arrives late, and perhaps at another
 // coordinator. So the write of a retry leaves a receipt in the record
@@ -126,7 +127,7 @@ interface OpenRequest {
    * request's.
    */
   sawOtherWriter?: boolean
-  /** What it has read, and whether that has its own receipt. */
+  /** The record that the turn has read, and whether that record has this request's receipt. */
   record?: ObjectRecord
   hasReceipt?: boolean
 }
@@ -174,6 +175,7 @@ export class Repeats {
     this.missedUntil(now + BACKLOG_MS)
   }
 
+  /** A request arrives. It runs, waits for an earlier attempt, or gets that attempt's answer. */
   arrive(turn: number, request: ClientRequest, caller: Caller, now: Millis): void {
     const { attempt } = caller
     if (attempt === undefined || !mayTakeEffect(request))
@@ -210,6 +212,10 @@ export class Repeats {
     run(turn, request, caller, predecessor?.turn)
   }
 
+  /**
+   * Answers with a remembered response. A retried write that was refused first reads the object, to
+   * see whether another coordinator may have made the write since.
+   */
   #replay(entry: OpenRequest, response: ClientResponse): void {
     const { turn, request, caller, firstSentAt } = entry
     const isRetriedWrite = firstSentAt !== undefined && !isGetOrCall(request)
@@ -367,9 +373,10 @@ export function aged(caller: Caller, ms: Millis): Caller {
 }
 
 /**
- * Marks a failure as "outcome unknown" if an earlier attempt may still write. That attempt may
- * reach a coordinator that has room, or, if it needs no permission, one that finds other versions.
- * Any other lasting refusal holds for all attempts.
+ * Marks a failure as "outcome unknown" if an earlier attempt may still write. That is possible in
+ * two cases: storage is full here, and the attempt may reach a coordinator with room; or the write
+ * needs no permission, and may reach a coordinator that finds other versions. Any other lasting
+ * refusal holds for all attempts.
  */
 function withDoubt(
   { request, caller, firstSentAt }: OpenRequest,

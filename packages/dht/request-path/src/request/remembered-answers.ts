@@ -49,6 +49,7 @@ interface Source {
   bytes: number
 }
 
+/** Called for each answer that is dropped, so that retries from that time count as in doubt. */
 type Dropped = (answeredAt: Millis, why: 'expired' | 'full') => void
 
 export class RememberedAnswers {

@@ -1,6 +1,6 @@
 // The state of a request at its origin, the node that the client asked. origin.ts advances the
-// `Route`, and draws its states. failover.ts keeps its `Failures`, which stay empty if the first
-// node serves the request.
+// `Route`, and has a diagram of its states. failover.ts keeps its `Failures`, which stay empty if
+// the first node serves the request.
 
 import type { Cancel, Millis } from '@halley/basics'
 import type { Caller, ClientRequest, Failure, NodeId } from '@halley/model'
@@ -48,7 +48,10 @@ export class Route implements Progress {
   readonly tried = new Set<NodeId>()
   /** The origin tries to serve a request itself at most once. */
   triedItself = false
-  /** Of a checked get (plan.ts): asks the other homes to confirm the coordinator's reply. */
+  /**
+   * For a checked get (plan.ts): the function that asks the other homes to confirm the
+   * coordinator's reply.
+   */
   check: Check | undefined
   readonly failures = new Failures()
   /** The permissions to write that are in force. Assertions check that there is at most one. */
