@@ -166,8 +166,9 @@ export function asResult(error: unknown): CliError {
 }
 
 /**
- * Parses some input. If the model refuses it, `refuse` gets the reason, and returns or throws
- * instead.
+ * Returns what `parse` returns. If `parse` throws a `ModelError`, which means that the input is
+ * invalid, this calls `refuse` with the error's message, and returns its result. `refuse` may
+ * throw.
  */
 export function parseOr<T, Else>(parse: () => T, refuse: (reason: string) => Else): T | Else {
   try {

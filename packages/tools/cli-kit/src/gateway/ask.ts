@@ -75,8 +75,9 @@ export interface ApiRequest {
   /** For a watch: the interval at which the node is to send heartbeats, in milliseconds. */
   readonly heartbeatMs?: number
   /**
-   * For a request that is retried: its id, and the milliseconds since an attempt that may have run,
-   * or 0.
+   * Set for a request that is retried (objects.ts). `id` is the same in all attempts, so that the
+   * node runs the request at most once. `elapsedMs` is the time since the first attempt if some
+   * attempt may have run, and otherwise 0.
    */
   readonly attempt?: { readonly id: string; readonly elapsedMs: number }
   /**
@@ -84,7 +85,10 @@ export interface ApiRequest {
    * be idempotent.
    */
   readonly isOneOfMany?: boolean
-  /** The answer is a page of an export, which may be larger, and is read with `parseLazily`. */
+  /**
+   * The answer is a page of an export. It may then be larger than ANSWER_BYTES, and is read with
+   * `parseLazily`.
+   */
   readonly isExport?: boolean
   /** Ends the wait for the answer. */
   readonly signal?: AbortSignal | undefined
@@ -108,7 +112,10 @@ export interface Reply<Body = JsonObject> {
 const ANSWER_MS = 30_000
 /** The largest answer that is parsed at once. */
 const ANSWER_BYTES = 64 * 1024 * 1024
-/** A page has no more than the largest record, in which one byte may become `{"$bytes":""},`. */
+/**
+ * The largest answer that is a page of an export. A page holds no more bytes than the largest
+ * record. In JSON, one stored byte may become the 14 characters `{"$bytes":""},`.
+ */
 export const EXPORT_PAGE_BYTES = 16 * STORED_VALUE_BYTES
 
 /** A watch has lost its node after this many missing heartbeats. */
@@ -152,8 +159,9 @@ export async function postJson<Body = JsonObject>(
 }
 
 /**
- * The context that comes with NOT_FOUND, for a get of an absent object.
- * @throws CliError as `ask`, for other errors
+ * Gets an object that is expected to be absent, and returns the context of the answer (the token
+ * that names the versions a get saw). A NOT_FOUND has a context too.
+ * @throws CliError as `ask`, for errors other than NOT_FOUND
  */
 export async function contextOfAbsent(target: Target, path: string): Promise<string | undefined> {
   const apiRequest = { method: 'GET', path } as const
@@ -192,8 +200,8 @@ export async function* download(
 }
 
 /**
- * Whether the request may be repeated although it has no id. The get of an object runs a handler,
- * which may change it.
+ * Whether the request has no id, and may be repeated all the same. That holds for most GETs, but
+ * not for the get of an always-writable object: it runs a handler, which may change the object.
  */
 export function isIdempotent({ method, path, attempt, isOneOfMany }: ApiRequest): boolean {
   return (
@@ -202,7 +210,11 @@ export function isIdempotent({ method, path, attempt, isOneOfMany }: ApiRequest)
   )
 }
 
-/** Whether the error suggests a wrong address, unless a node has answered there before. */
+/**
+ * Whether the error suggests a wrong address: for example, the connection was refused, or the name
+ * is unknown. A connection that broke or timed out does not count. Callers ignore this sign once a
+ * node has answered at the address.
+ */
 export function isMisaddressed(error: unknown): boolean {
   if (!hasCode(error, 'NODE_UNREACHABLE') || error.cause === undefined) return false
   return !BROKEN_OFF.has((error.cause as NodeJS.ErrnoException).code)
@@ -352,6 +364,7 @@ async function tokenIn(argument: string): Promise<string> {
   )
 }
 
+/** Adds `--user` and `--claims` to the path's query. */
 function withActing(path: string, { user, claims }: Target): string {
   return user === undefined ? path : withQuery(path, { user, claims: jsonParameter(claims) })
 }
@@ -369,8 +382,9 @@ function headersOf(apiRequest: ApiRequest, token?: string, body?: Buffer): Outgo
     ...(ownerProof !== undefined && { 'Halley-Owner': ownerProof }),
     ...(lastEvent !== undefined && { 'Last-Event-ID': lastEvent }),
     ...(heartbeatMs !== undefined && { 'Halley-Heartbeat': heartbeatMs }),
-    // The commands know the source of an import, so they raise the cluster's revisions themselves,
-    // and only if they have to.
+    // Without this header, an import raises the revisions of the cluster's ordered objects by a
+    // fixed margin. The commands know the revisions at the source, so they raise them themselves,
+    // and only if they have to (docs/operate/backup.md#revisions).
     ...(path.startsWith('/v1/import') && { 'Halley-Keep-Revisions': 'true' }),
     ...(update && { 'Halley-Update': 'true' }),
     ...(body !== undefined && {
@@ -432,17 +446,19 @@ function positionOf(message: string, { line, column }: Record<string, unknown>):
 }
 
 /**
- * The error's details for a request that was sent and got no answer: `outcome: 'unknown'`, unless
- * it was a read or idempotent, and had no id.
+ * The error's details for a request that was sent and got no answer. They say `outcome: 'unknown'`,
+ * except for a GET or an `isOneOfMany` request that has no id.
  */
 function outcomeOf({ method, isOneOfMany, attempt }: ApiRequest): { outcome?: 'unknown' } {
   return attempt === undefined && (method === 'GET' || isOneOfMany) ? {} : { outcome: 'unknown' }
 }
 
+/** What an error's message adds if the request may have arrived. */
 function doubtOf({ method, isOneOfMany }: ApiRequest): string {
   return method === 'GET' || isOneOfMany ? '' : '; the request may have been carried out'
 }
 
+/** Turns the error of a connection into NODE_UNREACHABLE, with advice for the usual causes. */
 function unreachable(node: string, apiRequest: ApiRequest, error: unknown): CliError {
   const { code, message } = error as NodeJS.ErrnoException
   let why = message

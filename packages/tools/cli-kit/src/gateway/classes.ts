@@ -1,6 +1,7 @@
 // Helpers that the commands for classes (deploy, call, class) share: class names, URL paths, method
 // arguments, and formatting. A class is code that is deployed once and run by many objects, its
-// instances.
+// instances. After a deploy, a background job, the sweep, visits the idle instances and upgrades
+// them.
 import { basename } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import type { IndexStatus } from '@halley/class-model'
@@ -43,8 +44,8 @@ export function methodArguments(command: Command, typed: readonly string[]): Val
 }
 
 /**
- * Whether a method has thrown the error. Its code is then the author's, even if Halley has the same
- * one.
+ * Whether the error comes from a method of a class. The method's author has then chosen the error
+ * code, so it says nothing about the node, even if Halley has a code of the same name.
  */
 export function isFromMethod(error: unknown): boolean {
   return (
@@ -106,8 +107,9 @@ const FOLLOW_MS = 10_000
 const FOLLOW_POLL_MS = 100
 
 /**
- * Polls the sweep that a command has just begun, for up to 10 s. Adds `stalled` or `migrating` to
- * the class's view if the sweep waits.
+ * Follows the sweep that a deploy, a resume or a rollback has just begun, for up to 10 s. If the
+ * sweep cannot finish, the returned view says why: in `stalled`, or in `migrating` if migrations
+ * are still running. Otherwise the view is returned as it was given.
  */
 export async function withStall(target: Target, view: ClassView): Promise<ClassView> {
   let now: ClassView | undefined = view
@@ -145,8 +147,10 @@ export function warnOfStall(terminal: Terminal, { name, stalled, migrating }: Cl
 }
 
 /**
- * Reports that a listing misses instances. That is an error, except on an open network that lets
- * this node see only its own copies. @throws CliError INSTANCES_INCOMPLETE
+ * Checks whether a listing of instances is complete. It throws if nodes did not answer (`silent`).
+ * It only prints a note if an open network lets the asked node see just its own copies
+ * (`isPartial`).
+ * @throws CliError INSTANCES_INCOMPLETE
  */
 export function reportMissing(
   terminal: Terminal,

@@ -31,6 +31,10 @@ const RECHECK_MS = 3_000
 class Failover implements NodeChoice {
   /** In the order of preference. A node that fails moves to the end. */
   nodes: readonly string[]
+  /**
+   * The node that gets all requests. Undefined at first and after a failure, until a request looks
+   * for one.
+   */
   #chosen: Promise<string> | undefined
   /** The probe that all waiting requests of a node share. */
   readonly #rechecks = new Map<string, Promise<boolean>>()
@@ -48,8 +52,8 @@ class Failover implements NodeChoice {
         node = await chosen
         return await this.#sendWhileAlive(at(target, node), apiRequest, send)
       } catch (error) {
-        // A transient error may concern only this node. One that is cut off from the others misses
-        // their replicas and leaders.
+        // After a transient error, another node may succeed. For example, this node may be cut off
+        // from the others, and so reach neither replicas nor leaders.
         if (!isTransient(error)) throw error
         // If several requests fail together, only the first one moves on to the next node.
         if (this.#chosen === chosen) this.#moveOnFrom(node)
@@ -65,6 +69,7 @@ class Failover implements NodeChoice {
     this.nodes = [...this.nodes.slice(next), ...this.nodes.slice(0, next)]
   }
 
+  /** Rule 3: abandons a repeatable request as soon as its node fails a probe. */
   async #sendWhileAlive<T>(target: Target, apiRequest: ApiRequest, send: Send<T>): Promise<T> {
     if (!isIdempotent(apiRequest) && apiRequest.attempt === undefined)
       return send(target, apiRequest)
@@ -98,12 +103,18 @@ export function failoverOf(nodes: readonly string[]): NodeChoice | undefined {
   return distinct.length > 1 ? new Failover(distinct) : undefined
 }
 
-/** The first node of the file and no other, for a command that changes the node that it asks. */
+/**
+ * The target with only the first node of the settings file, and no failover. It is for commands
+ * such as `halley compact`, which act on the very node that they ask.
+ */
 export function firstNode<T extends Target>(target: T): T {
   return at(target, target.node)
 }
 
-/** Chooses between the first node that answers and those that follow it in the file. */
+/**
+ * Chooses the node of a command. `first` is the first node that answers, and `others` follow it in
+ * the settings file.
+ */
 export type ChooseNode = (first: Target, others: readonly Target[]) => Promise<Target>
 
 /**
@@ -130,6 +141,7 @@ function at<T extends Target>(target: T, node: string): T {
   return { ...target, node, failover: undefined }
 }
 
+/** Rule 2: whether the failed request may be sent to the next node. */
 function mayResend(apiRequest: ApiRequest, error: CliError): boolean {
   if (isIdempotent(apiRequest)) return true
   if (apiRequest.attempt !== undefined) return effectOf(error) === 'none'
@@ -140,8 +152,8 @@ function mayResend(apiRequest: ApiRequest, error: CliError): boolean {
 }
 
 /**
- * The first node that passes the probe, or else the first that answers at all, since a proxy may
- * hide /healthz.
+ * Probes the nodes in their order, and returns the first that passes. If none passes, it returns
+ * the first that has answered with an error, because a proxy may hide /healthz.
  * @throws CliError NODE_UNREACHABLE
  */
 async function firstToAnswer(target: Target, nodes: readonly string[]): Promise<string> {
@@ -168,9 +180,9 @@ async function firstToAnswer(target: Target, nodes: readonly string[]): Promise<
 }
 
 /**
- * Asks /healthz, which needs no token, and resolves to the failure, if any. It avoids /readyz: a
- * node that was lately asked for that assumes a load balancer, and delays its shutdown by 10 s
- * (`--drain`).
+ * Asks /healthz, which needs no token, and resolves to the failure, if any. It does not ask
+ * /readyz: a node that has recently been asked for /readyz assumes that it is behind a load
+ * balancer, and delays its shutdown by 10 s (`--drain`).
  */
 function probe({ node, ca }: Target, signal?: AbortSignal): Promise<CliError | undefined> {
   const apiRequest = { method: 'GET', path: '/healthz', silenceMs: PROBE_MS, signal } as const

@@ -23,6 +23,8 @@ const RETRY_PERIOD_MS = 10_000
 const HINT_MS = 1_000
 
 /**
+ * Sends a request for the object with this key. If there is none, but the other kind of object has
+ * the key, the error advises adding or leaving out `--ordered`.
  * @param apiRequest its path is what follows the key: `/inspect`, `?set=true`, or nothing
  * @throws CliError as `ask`
  */
@@ -106,15 +108,17 @@ export async function askUntilAnswered(
       throw error
     }
   }
-  // If the group has no leader, the node has already waited for one. So a retry is worth the time
-  // only if an attempt may have run.
+  // If the object's Raft group has no leader, the node has already waited for one. A retry is then
+  // worth the time only to learn the outcome of an attempt that may have run. Any other error is
+  // retried, unless every retry with this id would get it again (`isRemembered`).
   const isWorthRetrying = (error: CliError): boolean =>
     causeOf(error) === 'leader' ? mayHaveRun : !isRemembered(error)
   try {
     return await retries.run(send, isWorthRetrying)
   } catch (error) {
-    // An error without a cause, such as a refusal, is the outcome of the request itself. Any other
-    // says nothing about the earlier attempts.
+    // If the request itself is at fault, as after a refusal, `causeOf` is undefined, and the error
+    // is the request's true outcome. Any other error concerns only the last attempt. An earlier
+    // attempt may then have taken effect, and the message has to say so.
     if (!mayHaveRun || !(error instanceof CliError) || causeOf(error) === undefined) throw error
     const message = isOutcomeUnknown(error)
       ? error.message

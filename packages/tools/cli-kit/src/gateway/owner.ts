@@ -29,7 +29,9 @@ function projectAbove(place: string): string {
 }
 
 /**
- * @param request for a single object
+ * Signs a proof that the sender has the private key in this file. The proof begins with the public
+ * key and a dot.
+ * @param request given for a single object, whose proof is valid for only this request
  * @throws CliError FILE_UNREADABLE, FILE_INVALID, OPERATOR_KEY_INVALID
  */
 export async function proofOf(file: string, request?: OwnerRequest): Promise<string> {
@@ -43,7 +45,10 @@ export async function proofOf(file: string, request?: OwnerRequest): Promise<str
   }
 }
 
-/** Whether the node would let this command change something with that owner. */
+/**
+ * Whether the node would let this command change a class or a release.
+ * @param owner the public key that owns it; undefined if it has no owner
+ */
 export async function mayChange(
   { ownerKey }: OwnerOptions,
   owner: string | undefined
@@ -55,8 +60,8 @@ export async function mayChange(
 }
 
 /**
- * Checks the owner in advance, for commands of several steps, which the node would refuse only
- * halfway.
+ * Throws unless the command has the owner's key. A command of several steps calls this first,
+ * because the node would refuse only a later step, when the earlier ones have taken effect.
  * @throws CliError NOT_OWNER
  */
 export async function checkOwner(

@@ -23,8 +23,9 @@ export function isTransient(error: unknown): error is CliError {
 }
 
 /**
- * Whether a node has answered that it has run no handler. A missing leader does not count: the node
- * has waited for one already.
+ * Whether the node has turned the request away without running a handler, because it is overloaded
+ * or lacks replicas. A retry is then safe. A missing leader does not count: the node has waited for
+ * one already.
  */
 function isRefused(error: CliError): boolean {
   const cause = causeOf(error)
@@ -36,6 +37,10 @@ const RETRY_PERIOD_MS = 30_000
 const FIRST_PAUSE_MS = 100
 const LONGEST_PAUSE_MS = 2_000
 
+/**
+ * Sends the requests of one command, and retries transient failures with exponential backoff. Until
+ * the node has answered once, an error that suggests a wrong address is not retried.
+ */
 export class Retries {
   readonly #target: Target
   readonly #terminal: Pick<Terminal, 'err'>
@@ -90,7 +95,10 @@ export class Retries {
     return this.run(() => ask<Body>(this.#target, apiRequest), isRefused)
   }
 
-  /** Repeats the attempt until it succeeds, fails permanently, or the retry period ends. */
+  /**
+   * Repeats the attempt until it succeeds, fails permanently, or the retry period ends.
+   * @param isSafe whether the attempt may be repeated after this transient error
+   */
   async run<T>(
     attempt: () => Promise<T>,
     isSafe: (error: CliError) => boolean = () => true

@@ -36,7 +36,8 @@ export function keysArgument(text: string, before: readonly string[] = []): stri
 }
 
 /**
- * A duration such as `8h`, in milliseconds (`28800000ms`), which nodes of every version understand.
+ * Rewrites a duration such as `8h` in milliseconds (`28800000ms`), a unit that nodes of every
+ * version understand.
  */
 export function durationArgument(text: string): string {
   return `${checked(() => parseDuration(text))}ms`
@@ -93,7 +94,7 @@ export function ownerArgument(text: string): string {
   return checked(() => parseOwner(trimPasted(text)))
 }
 
-/** A public key, or `nobody`. */
+/** The value of `--hand-to`: the public key of an object's next owner, or `nobody`. */
 export function heirArgument(text: string): string {
   return trimPasted(text).toLowerCase() === NOBODY ? NOBODY : ownerArgument(text)
 }
@@ -121,7 +122,7 @@ export function jsonArgument(text: string): OptionValue {
   return { value: checked(() => parseJson(json, 'it'), ending) }
 }
 
-// The usual reason is that the shell removed the double quotes.
+// Advice for an argument that is not JSON. Usually the shell has removed its double quotes.
 function jsonAdvice(text: string): string {
   if (/^[[{][^"]*$/.test(text))
     return 'Names and strings need double quotes; if the shell removes them, as on Windows, write each as \\".'

@@ -38,7 +38,9 @@ export interface NodesOptions extends Omit<NodeOptions, 'node'> {
   readonly node: Nodes
 }
 
-/** The nodes of `withNodes`. */
+/**
+ * The nodes that a repeatable `--node` names (`withNodes`), or the default node if it names none.
+ */
 export function nodesOf(node: Nodes): readonly string[] {
   return node.length === 0 ? [DEFAULT_NODE] : [node].flat()
 }
@@ -186,7 +188,10 @@ export class Command extends BaseCommand {
       })
   }
 
-  /** Adds the same and `--jwt`, for commands that ask a running node. `ask` sends them. */
+  /**
+   * Adds `--user`, `--claims` and `--jwt`, for commands that have a running node run handlers.
+   * `ask` sends them.
+   */
   withSignIn(): this {
     const text = 'sign in with this JWT from your identity provider; @FILE reads it from a file'
     const jwt = new Option('--jwt <jwt>', text).argParser(tokenArgument).conflicts('user')

@@ -51,8 +51,9 @@ export async function readCode(
 ): Promise<string> {
   const { readObject, SourceError } = await import('@halley/aso')
   const text = await readText(file)
-  // A pipe has no file extension to tell the language, and its imports are resolved from the
-  // working directory. JavaScript passes through unchanged, and the sandbox reports its errors.
+  // A pipe has no file extension that would tell its language, so its text is compiled as
+  // TypeScript, with imports resolved from the working directory. If the text itself does not
+  // compile, it is returned as it is, and the sandbox reports the error.
   const mayBeTyped = extname(file) === '' && (await isStream(file))
   try {
     return await readObject(mayBeTyped ? 'input.ts' : file, { text, onImport })
@@ -65,8 +66,8 @@ export async function readCode(
 }
 
 /**
- * The contents of pipes, which can be read only once. A token is needed for each request, for
- * example.
+ * Cache of the contents of pipes, by file name. A pipe can be read only once, but some files are
+ * read repeatedly: that of `--token @FILE` for each request, for example.
  */
 const piped = new Map<string, Promise<Uint8Array>>()
 

@@ -37,7 +37,8 @@ export function readFlags<Table extends OptionTable>(
 }
 
 /**
- * Only the limits that the user has set, because the defaults depend on whether code is deployed.
+ * The limits of objects that the user has set with flags. The others are left out, because their
+ * defaults depend on whether the code is deployed.
  */
 export function readLimits(parsed: object): Partial<ObjectLimits> {
   return readFlags(LIMIT_OPTIONS, parsed)
@@ -48,7 +49,11 @@ export function millisArgument(text: string): number {
   return parseDuration(durationArgument(text))
 }
 
-/** @param unset text that replaces the row's default in the help */
+/**
+ * The flag for one row of a table, with its parser and its help. In the help, the name of another
+ * row in backticks becomes that row's flag.
+ * @param unset text that replaces the row's default in the help
+ */
 export function flagOf(row: OptionRow, table: OptionTable, unset = row.default): Option {
   // The allowed values and the default go in brackets at the end, where the site's page of options
   // looks for them.

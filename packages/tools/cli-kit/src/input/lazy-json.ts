@@ -5,9 +5,10 @@ import { partsOf } from '@halley/model'
 /** Smaller texts are parsed at once, which is faster. */
 const LAZY_BYTES = 4_096
 
-/** The lists whose items are lazy too. */
+/** The names of the properties that are lists whose items are parsed lazily too. */
 const LISTS = new Set(['objects', 'versions'])
 
+/** The JSON text behind each object of `parseLazily` and `asJson`. */
 const sources = new WeakMap<object, Buffer>()
 
 /**
@@ -26,7 +27,10 @@ export function parseLazily(bytes: Buffer): object {
   return object
 }
 
-/** Stands for JSON that is written already, as the body of a request. */
+/**
+ * Returns an empty object for which `jsonBytesOf` gives these bytes. So JSON text can be the body
+ * of a request without being parsed.
+ */
 export function asJson(bytes: Buffer): object {
   const object = {}
   sources.set(object, bytes)
@@ -38,8 +42,10 @@ export function jsonBytesOf(json: unknown): Buffer {
   return sources.get(json as object) ?? Buffer.from(JSON.stringify(json))
 }
 
+/** The properties of a JSON object, or the items of an array, each as unparsed bytes. */
 function split(bytes: Buffer): { readonly name: string | undefined; readonly part: Buffer }[] {
-  // In Latin-1 a position is that of a byte, and Node keeps a long text outside the heap.
+  // The bytes are decoded as Latin-1, so a position in the text is also the position of a byte.
+  // Node also keeps a long Latin-1 text outside the heap.
   const parts = partsOf(bytes.toString('latin1'), 0)
   return Array.from(parts, ({ name, start, end }) => ({ name, part: bytes.subarray(start, end) }))
 }

@@ -5,8 +5,8 @@ import { readlink, realpath, stat } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { CliError } from '../errors.ts'
 
-// These are not opened by name: that fails for the sockets with which many programs start a
-// command, and on Windows.
+// The names of the standard input and output. They are not opened as files, because that fails on
+// Windows, and also if the stream is a socket, as when many programs start a command.
 const STANDARD_INPUT = /^(?:-|\/dev\/stdin|\/(?:dev|proc\/self)\/fd\/0)$/
 const STANDARD_OUTPUT = /^(?:-|\/dev\/stdout|\/(?:dev|proc\/self)\/fd\/1)$/
 
@@ -20,7 +20,7 @@ export function isStandardOutput(file: string): boolean {
 /** Whether the file can be read or written only once, from its beginning to its end. */
 export async function isStream(file: string): Promise<boolean> {
   if (STANDARD_INPUT.test(file) || STANDARD_OUTPUT.test(file) || DESCRIPTOR.test(file)) return true
-  // Opening the file reports what is wrong with it.
+  // A failure is ignored here. It is reported when the caller opens the file.
   const found = await stat(file).catch(() => undefined)
   return found !== undefined && !found.isFile() && !found.isDirectory()
 }

@@ -9,8 +9,9 @@
 import { ModelError, parseJson, type Value } from '@halley/model'
 
 /**
- * @returns undefined if nothing was typed @throws ModelError VALUE_INVALID if the text begins like
- *   a literal but is invalid or would lose information
+ * @returns undefined if nothing was typed
+ * @throws ModelError VALUE_INVALID if the text begins like a literal, but is invalid or would lose
+ *   information
  */
 export function typedValue(text: string): Value | undefined {
   if (text === '') return undefined
@@ -20,8 +21,9 @@ export function typedValue(text: string): Value | undefined {
   try {
     return exactJson(trimmed, 'the value')
   } catch (error) {
-    // A bare number that would lose digits is kept as text. But JSON after a leading space is
-    // refused like any other JSON.
+    // What is not JSON is plain text, and so is a bare number that would lose digits. The exception
+    // is an object or array after a leading space: if it is JSON with an invalid value, it is
+    // refused, as it would be without the space.
     const isRefusedJson = /^[[{]/.test(trimmed) && !(error as Error).message.includes('is not JSON')
     if (!(error instanceof ModelError) || isRefusedJson) throw error
     return text

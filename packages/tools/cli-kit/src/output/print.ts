@@ -70,7 +70,8 @@ export function showUsage({ instructions, steps, memory }: Usage): string | unde
 }
 
 /**
- * The row that names a state: by its revision if the object is ordered, or else by its versions.
+ * The row of a table that identifies an object's state: the revision if the object is ordered, and
+ * otherwise its versions.
  */
 export function versionRow(
   revision: unknown,
@@ -82,8 +83,8 @@ export function versionRow(
 }
 
 /**
- * `1,000,000`. JavaScript's own `toLocaleString` would take 7 MB of memory, also in a node that
- * never prints.
+ * A number with its digits in groups: `1,000,000`. JavaScript's own `toLocaleString` would take 7
+ * MB of memory, also in a node that never prints.
  */
 export function grouped(number: number): string {
   return String(number).replace(/^\d+/, (whole) => whole.replace(/\B(?=(\d{3})+$)/g, ','))
@@ -119,13 +120,13 @@ function escapedWord(text: string): string {
 /** Characters that command a terminal, turn the direction of writing, or are invisible. */
 const HIDDEN = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/v
 /**
- * Those of them that text needs: tabs, line feeds, the joiners of Persian and emoji, and Arabic
- * signs.
+ * The hidden characters that ordinary text needs: tabs, line feeds, the joiners of Persian and
+ * emoji, and Arabic signs.
  */
 const NEEDED = /[\t\n\p{Join_Control}\u0600-\u0605\u06dd\u0890\u0891\u08e2]/v
 /**
- * The flag of a region, such as Scotland, is spelt with invisible tags. So it is matched as a
- * whole.
+ * Matches a hidden character that text does not need. The first group matches the emoji of a
+ * regional flag, such as Scotland's. That is spelt with invisible tags, which must not be escaped.
  */
 const UNPRINTABLE = new RegExp(
   String.raw`(\p{RGI_Emoji_Tag_Sequence})|[${HIDDEN.source}--${NEEDED.source}]`,

@@ -88,8 +88,9 @@ export function printValue(terminal: Terminal, value: unknown): void {
 }
 
 /**
- * With `--json`, programs read the standard error too, so the warning is JSON then.
- * @param label what precedes it otherwise
+ * Prints a warning to standard error. With `--json` it is printed as JSON, because programs read
+ * that stream too.
+ * @param label what precedes the warning without `--json`
  */
 export function printWarning(
   terminal: Terminal,

@@ -1,6 +1,7 @@
 // Reads the text of a settings file: one JSON object, which may have comments and trailing commas,
-// like a tsconfig.json. Babel, which the command has anyway, gives each setting its line for error
-// messages. These never quote a value, which may be a token.
+// like a tsconfig.json. The text is parsed with Babel, which the command has anyway, and which
+// tells the line of each setting. Error messages name that line, and never quote a value, which may
+// be a token.
 import { parseExpression } from '@babel/parser'
 import { CliError } from '../errors.ts'
 
@@ -16,8 +17,8 @@ export interface Setting {
 }
 
 /**
- * A backslash that is no escape which a setting could need. JSON would read `C:\temp` with a tab in
- * it.
+ * Matches a backslash that does not begin `\\`, `\"`, `\/` or `\uXXXX`. It is refused, because it
+ * probably belongs to a Windows path: JSON would read `C:\temp` with a tab in it.
  */
 const LONE_BACKSLASH = /(?<!\\)(?:\\\\)*\\(?![\\"/]|u[\da-f]{4})/i
 

@@ -64,7 +64,8 @@ async function apply(command: Command, flags: readonly Option[], file: string): 
     if (source !== 'cli' && source !== 'env')
       command.setOptionValueWithSource(name, value, 'config')
   }
-  // A node must find its data whatever the working directory is.
+  // With a settings file, the default data folder lies beside that file. So a node finds its data
+  // whatever the working directory is.
   const data = flags.find((flag) => flag.name() === 'data')
   if (data?.defaultValue !== undefined) set(data, resolve(dirname(file), data.defaultValue))
   for (const { name, value, line } of parseSettings(await readText(file), file)) {
@@ -84,6 +85,10 @@ async function apply(command: Command, flags: readonly Option[], file: string): 
   }
 }
 
+/**
+ * Passes a setting's value through the parser of its flag.
+ * @param folder that of the settings file, for relative paths
+ */
 function parsedBy(flag: Option, value: unknown, folder: string): unknown {
   if (flag.isBoolean()) {
     if (typeof value === 'boolean') return value

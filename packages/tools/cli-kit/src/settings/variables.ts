@@ -1,6 +1,7 @@
 // Finds environment variables that begin with HALLEY_ and resemble a flag, but that nothing reads.
-// With HALLEY_SECRET for HALLEY_SECRET_FILE, a node would run unprotected. Other names are left
-// alone, because scripts and webhooks may have variables of their own.
+// For example, if an operator set HALLEY_SECRET instead of HALLEY_SECRET_FILE, the node would run
+// without a secret. Other names are left alone, because scripts and webhooks may have variables of
+// their own.
 import { isNearMiss } from '@halley/basics/spelling'
 import type { Command, Option } from 'commander'
 
@@ -13,8 +14,9 @@ export const ENVIRONMENT = {
 }
 
 /**
- * The variables that replace a flag of any command, because a shell that starts a node often asks
- * it too. A command may be the only one that is loaded, so it cannot ask the others.
+ * The variables that replace a flag, of all commands together. Each command accepts them all,
+ * because the shell that starts a node often sends it requests too. They are listed by hand,
+ * because the other commands may not be loaded.
  */
 const FLAG_VARIABLES = [
   'HALLEY_CLIENT_CONFIG',
@@ -50,8 +52,8 @@ const GUESSES: Readonly<Record<string, readonly string[]>> = {
 }
 
 /**
- * For a command that asks a node. With a misspelt HALLEY_NODE, it would act on the node of this
- * machine.
+ * `variableFaults` for a command that asks a node, and empty for other commands. With a misspelt
+ * HALLEY_NODE, the command would act on the default node, which is on this machine.
  */
 export function clientVariableFaults(command: Command, env: NodeJS.ProcessEnv): string[] {
   const flags = command.options.filter(({ envVar }) => envVar !== undefined)
@@ -76,7 +78,8 @@ export function variableFaults(
     if (!PREFIX.test(name) || env[name] === '' || isKnown) return []
     const flag = flags.find((one) => namesOf(one).some((other) => isNearMiss(bare(name), other)))
     if (flag === undefined) return []
-    // A script may pass a variable of its own to the flag, as in --data "$HALLEY_DATA".
+    // If the flag is set, the variable may be a script's own, as in --data "$HALLEY_DATA". It is
+    // then reported only if it looks like a misspelling of the flag's real variable.
     const isMisspelt = flag.envVar !== undefined && isNearMiss(bare(name), bare(flag.envVar))
     const isSet = (command.getOptionValueSource(flag.attributeName()) ?? 'default') !== 'default'
     const ways = flag.envVar === undefined ? flag.flags : `${flag.envVar} or ${flag.flags}`
