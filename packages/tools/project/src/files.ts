@@ -143,7 +143,10 @@ export function checkedText(bytes: Uint8Array, file: string): string {
   return text
 }
 
-/** A file that cannot be read counts too, so that its deploy says why. */
+/**
+ * Whether the file has a class or a workflow. A file that cannot be read counts too, so that its
+ * deploy fails and says why.
+ */
 function mayBeDeployable(file: string): Promise<boolean> {
   return textOf(file).then(
     (text) => isDeployable(text ?? ''),

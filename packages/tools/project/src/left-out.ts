@@ -13,7 +13,7 @@ export interface LeftOut {
 /** Folders of packages, built files and tests. */
 const SKIPPED = /^(?:\..*|node_modules|dist|build|coverage|tests?|__tests__)$/
 
-/** A deploy from a home folder must not read a whole disk. */
+/** The most folders that are searched. A deploy from a home folder must not read a whole disk. */
 const MOST_FOLDERS = 2_000
 
 const USES_HALLEY = /\bhalley-dht\/object\b|\bcomet\./

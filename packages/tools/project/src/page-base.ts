@@ -15,8 +15,9 @@ const ORIGIN = 'http://page.invalid'
 const ODD_PATH = /(?:^|\/)[./]|[\\\p{Cc}]/u
 
 /**
- * The base under which the page has the most of the files that its HTML names, such as `game/`.
- * Empty for the root.
+ * Infers the page's base, such as `game/`, or the empty string for the root. Each link in the HTML
+ * votes for the base under which it would lead to one of the page's files. The base with the most
+ * votes wins, and among equals the shortest.
  */
 export function baseOf(html: string, has: HasFile): string {
   // SvelteKit's links are relative, and its start script names the base.

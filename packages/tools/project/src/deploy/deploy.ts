@@ -2,7 +2,7 @@
 // stores anything, so a mistake in one file deploys none.
 //
 //   compileAll   files ──► code
-//   plan         what is new, changed or unchanged, and that the node would take it
+//   plan         finds what is new, changed or unchanged, and checks that the node would accept it
 //   apply        deploys it
 
 import { CliError, nameOfFile, quoted, readCode } from '@halley/cli-kit'
@@ -30,7 +30,9 @@ export interface Deployed extends Compiled {
 }
 
 /**
- * @param chosenName of a single file. Default: each is named after its file
+ * Compiles the files, each of which has to hold a class or a workflow.
+ * @param chosenName the name of the class, if there is only one file. Default: each class is named
+ *   after its file
  * @throws CliError CODE_INVALID, FILE_UNREADABLE, FILE_INVALID; with `details.isMisnamed` if a file
  *   is no class, or cannot have its name
  */
@@ -60,8 +62,9 @@ export async function compileAll(
 }
 
 /**
- * Whether a deploy would leave the class as it is. A canary's percentage never falls, and a paused
- * version stays paused.
+ * Whether a deploy of this code to `percent` of the instances would change nothing. That holds if
+ * the class's latest version has the same code, and the rollout would not grow: its percentage
+ * never falls, and a paused rollout stays paused.
  */
 export function isDeployed({ code }: Compiled, view: ClassView, percent = 100): boolean {
   return keeps(view, sha256(code), percent)

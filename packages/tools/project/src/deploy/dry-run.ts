@@ -122,7 +122,10 @@ async function tryAll(
   return sum
 }
 
-/** One of each kind, with the most frequent first. */
+/**
+ * Joins the entries of the same kind into one, with the sum of their instances. The most frequent
+ * kind comes first.
+ */
 function merged<T extends { readonly instances: number }>(
   all: readonly T[],
   kindOf: (one: T) => string
@@ -174,6 +177,7 @@ function duplicateWarnings({ duplicates = [] }: TriedUpgrade): string[] {
   )
 }
 
+/** Lines that name the instances that were not tried, or only in part. */
 function gapsOf({ skipped, unfinished = [] }: TriedUpgrade): string[] {
   const naming = (ids: readonly string[], why: string) =>
     ids.length > 0 && `${why}: ${ids.join(', ')}`

@@ -27,6 +27,7 @@ const OF_OTHER_HOSTS = [
 ]
 
 /**
+ * Returns the files as the nodes store them, and notes about likely mistakes for the author.
  * @param chosenBase "halley.base" of the package.json. Default: the base that the page's links have
  * @param hashed the paths that the bundler has named after their contents
  */

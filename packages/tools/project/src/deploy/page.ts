@@ -1,5 +1,5 @@
 // The page of a project, for `halley deploy` (docs/build/pages.md): builds it, reads its folder,
-// and uploads what the cluster lacks.
+// and cuts the files into pieces. release.ts uploads the pieces that the cluster lacks.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
@@ -19,7 +19,7 @@ export interface Page {
   readonly hash: string
   /** The contents of the files, cut into pieces, by the hash of each piece. */
   readonly pieces: ReadonlyMap<string, Buffer>
-  /** What its author should know. */
+  /** Warnings for the page's author. */
   readonly notes: readonly string[]
 }
 

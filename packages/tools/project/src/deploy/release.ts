@@ -1,6 +1,7 @@
-// The steps of `halley deploy` that make a release (docs/build/pages.md). The page is uploaded
-// before any class gets new code, and goes live after all have it. So a full disk changes nothing,
-// and a new page never meets an old class.
+// The steps of `halley deploy` that make a release: the record of one deploy of an application,
+// with its classes and its page (docs/build/pages.md). The page is uploaded before any class gets
+// new code, and goes live after all have it. So a full disk changes nothing, and a new page never
+// meets an old class.
 
 import {
   ask,
@@ -36,6 +37,7 @@ export function ownerOf(releases: readonly Release[]): string | undefined {
   return releases.findLast(({ owner }) => owner !== undefined)?.owner
 }
 
+/** Asks the node which pieces of the page's files the cluster lacks, and sends those. */
 export async function upload(
   target: Target,
   { files, pieces }: Page,
@@ -62,14 +64,18 @@ export async function upload(
   }
 }
 
-/** @param page undefined to keep the current one */
+/**
+ * Records a release, which makes its page live.
+ * @param page undefined to keep the current page
+ * @returns undefined if no page is given and the releases belong to another key
+ */
 export function addRelease(
   target: Target,
   classes: readonly string[],
   page?: Page
 ): Promise<Release | undefined> {
   const added = postJson<Release>(target, RELEASES_PATH, { classes, page: page?.files })
-  // If the releases are somebody else's, classes are deployed without one.
+  // If the releases belong to another key, classes can still be deployed, but without a release.
   return page === undefined ? added.catch(unless('NOT_OWNER')) : added
 }
 
@@ -79,8 +85,10 @@ export interface EarlierRelease {
 }
 
 /**
- * For an undo: the latest release that has the code to which these classes return. Undefined if
- * that is the current release, or there is none.
+ * For `halley undo`: finds the release to return to. That is the latest one in which each of these
+ * classes has the code that the undo brings back. Undefined if it is the current release, if there
+ * is none, or if the releases belong to another key.
+ * @param classes as the undo leaves them
  */
 export async function earlierRelease(
   target: Target,
@@ -106,8 +114,8 @@ export async function earlierRelease(
 }
 
 /**
- * Serves the page of that release again. Classes keep the code that they have. Somebody else's
- * releases stay as they are.
+ * Serves the page of that release again. Classes keep the code that they have. Nothing happens if
+ * the releases belong to another key.
  */
 export async function returnToRelease(target: Target, { number }: EarlierRelease): Promise<void> {
   await postJson(target, `${RELEASES_PATH}?returnTo=${number}`, {}).catch(unless('NOT_OWNER'))

@@ -38,7 +38,8 @@ export async function keepDeployed(
     }
     const name = nameOfFile(file)
     const holder = fileByName.get(name ?? '') ?? file
-    // A file that was moved, or has got another extension, keeps its name.
+    // Two files must not give a class the same name. But if the earlier file is gone, it was moved
+    // or got another extension, and this file takes its name over.
     if (name === undefined || (holder !== file && existsSync(holder))) {
       const why = name ? `${holder} has it already` : 'use ASCII letters, digits, - and _'
       throw new CliError('FILE_INVALID', `${file} cannot give a class its name: ${why}`, { file })

@@ -15,8 +15,9 @@ const NAMES = ['node-1', 'node-2', 'node-3']
 const TUNING = { orderedGroups: 2 }
 
 /**
- * Returns the first node, which stands for the network: it shows the logs of all, and stops all.
- * @param options `data` gets a folder for each node
+ * Starts the nodes, and returns a proxy of the first one. Its `logs` shows the lines of all nodes,
+ * and its `stop` stops them all.
+ * @param options the folder `data` gets a subfolder for each node
  */
 export async function startLocalNetwork({
   data,

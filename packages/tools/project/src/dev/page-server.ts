@@ -29,15 +29,18 @@ import { Saves } from '../trial/saved-code.ts'
 import { KEYS_PATH, type SignIn } from './sign-in.ts'
 
 /**
- * The page may lie in the project's own folder, whose other files, such as settings and keys, must
- * not be served.
+ * The extensions of the files that are served. The page may lie in the project's own folder, whose
+ * other files, such as settings and keys, must not be served.
  */
 const PAGE_FILE =
   /^\.(html?|m?js|css|txt|md|csv|vtt|json|map|webmanifest|xml|wasm|pdf|zip|svg|png|jpe?g|gif|webp|avif|ico|woff2?|[ot]tf|mp[34]|ogg|wav|webm|glb|gltf)$/
 
 const SCRIPT = /\.(?:m?[jt]s|[jt]sx)$/i
 
-/** The script below is not inline, which a page's Content-Security-Policy may forbid. */
+/**
+ * The path of the `reloader` script. The script is not inline, because a page's
+ * Content-Security-Policy may forbid that.
+ */
 const RELOADER_PATH = /^\/\.halley\/reload-([0-9a-f-]+)\.js$/
 
 /**
@@ -67,7 +70,10 @@ export class PageServer {
   readonly #signIn: SignIn
   readonly #onError: (error: unknown) => void
   readonly #server = createServer((request, response) => void this.#answer(request, response))
-  /** A WebSocket, because a browser allows only six event streams to one server. */
+  /**
+   * Tells the open pages when to reload. It uses WebSockets, because a browser allows only six
+   * event streams to one server.
+   */
   readonly #pages = new WebSocketServer({ noServer: true, maxPayload: 1 })
   readonly #end = new AbortController()
   readonly #saves = new Saves(this.#end.signal)
@@ -115,7 +121,10 @@ export class PageServer {
     return (this.#server.address() as AddressInfo).port
   }
 
-  /** Pages wait for their options until the node at this URL has its classes. */
+  /**
+   * To be called with the node's URL once the classes are deployed. Until then, requests for
+   * halley.json wait.
+   */
   open(node: string): void {
     this.#node.resolve(node)
   }
@@ -220,8 +229,9 @@ export class PageServer {
   }
 
   /**
-   * A source file takes precedence over the output of an earlier build. JavaScript in `public` is
-   * served as it is, as in production.
+   * The file in the project's folder from which the script at this path is bundled: `page.ts` for
+   * `/page.js`. It takes precedence over the output of an earlier build. JavaScript in `public` has
+   * no source, and is served as it is, as in production.
    */
   #sourceOf(path: string): string | undefined {
     const names = [...['.ts', '.tsx', '.jsx'].map((ending) => path.replace(/\.js$/, ending)), path]
@@ -266,8 +276,8 @@ export class PageServer {
 }
 
 /**
- * Whether another site has sent the request, or has pointed its own name at this machine. Following
- * a link is harmless.
+ * Whether another site has sent the request, or has pointed its own name at this machine (DNS
+ * rebinding). A navigation from another site, as by a link, is harmless and does not count.
  */
 function isForeign({ headers }: IncomingMessage): boolean {
   const { host = '', origin = `http://${host}`, 'sec-fetch-site': site = 'none' } = headers

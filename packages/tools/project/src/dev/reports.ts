@@ -45,8 +45,9 @@ export class DevEvents {
 }
 
 /**
- * Whether a logged failure is a bug in the author's code. A `Refusal` is none, nor is an error of
- * Halley's generated code, which has no place in a file.
+ * Whether a logged failure is a bug in the author's code: an exception with a place in a file, an
+ * exceeded limit, or an invalid value. A `Refusal` is thrown on purpose, so it is no bug. Nor is an
+ * error of Halley's generated code, which has no place in a file.
  */
 function isUnexpected(failure: string): boolean {
   return (

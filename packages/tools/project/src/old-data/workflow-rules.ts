@@ -1,6 +1,9 @@
-// A node of 0.9.0 would let a workflow replace a version with older rules without the author's
-// confirmation (classes/src/old-data/workflow-rules.ts). So the command sends such a node only
-// confirmed workflows.
+// Protects the deploy of a workflow to a node of release 0.9.0.
+//
+// The rules for cancelling a run changed in release 0.5. So code may replace a version with the
+// older rules only if its author confirms the change, with `export const rules = '0.5'`
+// (packages/ordered/classes/src/old-data/workflow-rules.ts). A node of 0.9.0 does not check that.
+// The command therefore sends such a node only workflows that have the confirmation.
 import { CliError, getJson, type Target } from '@halley/cli-kit'
 import { hasImpliedRules } from '@halley/model'
 import type { Status } from 'halley'

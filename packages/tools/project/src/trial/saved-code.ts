@@ -47,8 +47,8 @@ export async function* savedCode(
  */
 export class Saves {
   /**
-   * Whether every file in the watched folders counts. An import that has failed may name a file
-   * that is yet to be created.
+   * If true, a change of any file in the watched folders counts as a save. Callers set this after
+   * an error, because a failed import may name a file that is yet to be created.
    */
   ofAnyFile = false
   readonly #files = new Set<string>()

@@ -136,6 +136,7 @@ export class Session {
     await this.#network?.close()
   }
 
+  /** Runs `act` after everything that was queued before it, and then prints what has happened. */
   #enqueue<T>(act: () => Promise<T>): Promise<T> {
     this.#queued++
     const turn = this.#queue.then(async () => {
@@ -155,7 +156,10 @@ export class Session {
     return turn
   }
 
-  /** Prints new log lines, and new states if they are being watched. */
+  /**
+   * Prints new log lines, and new states if they are being watched.
+   * @param hasFailed whether the command that has just run has thrown
+   */
   #printEvents(hasFailed: boolean): void {
     for (const line of this.#lines()) {
       if (line.seq <= (this.#printed.get(line.node) ?? 0)) continue
@@ -290,7 +294,8 @@ export class Session {
     const inOrder = up.toSorted(
       (a, b) => Number(holders.includes(b.id)) - Number(holders.includes(a.id))
     )
-    // The holders come first and the nodes are dealt out in turn, so both sides get copies.
+    // The nodes with a copy come first, and the nodes are dealt out in turn. So each half of the
+    // partition gets a copy.
     const halfOf = (half: number) => inOrder.filter((_, at) => at % 2 === half)
     this.#live.heal()
     this.#live.partition(halfOf(0))

@@ -50,6 +50,10 @@ export function show(
   ].join('\n')
 }
 
+/**
+ * The error for a failed handler, with its place in the author's files.
+ * @param main the file that the command was given
+ */
 export function failure(main: string, failed: Failed): CliError {
   const { error, logs, usage } = failed
   const refuser = refuserOf(error)
@@ -65,7 +69,7 @@ export function failure(main: string, failed: Failed): CliError {
 
 /**
  * The error as the caller of the method would get it from a node.
- * @param uncoded the code for an exception that has none
+ * @param uncoded the error code to use if the thrown exception has none
  */
 export function methodFailure(
   file: string,
@@ -103,7 +107,10 @@ export function errorIn(main: string, error: unknown): unknown {
   return new CliError(code, `${file}:${line}:${column}: ${what}`, { ...details, file }, error)
 }
 
-/** The message of a bundle's error ends with its place, which is shown in front instead. */
+/**
+ * Removes `, at FILE:LINE:COLUMN` from the message of an error in a bundle. Callers show that place
+ * in front of the message instead.
+ */
 function withoutOrigin(
   message: string,
   { file, line, column }: Readonly<Record<string, unknown>>

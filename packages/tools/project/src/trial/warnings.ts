@@ -7,8 +7,8 @@ import type { Sandbox } from '@halley/sandbox'
 import { runEvent, TRIAL_SANDBOX, type Warning, warningsAbout } from '@halley/testing/trial'
 
 /**
- * Loads the code in this process, because only that reveals all its handlers. Code that does not
- * load is left to the node to refuse.
+ * The warnings about the code. It is loaded in a sandbox of this process, because only that reveals
+ * all its handlers. Code that does not load gets no warnings: the node will refuse it.
  */
 export async function check(code: string, isOrdered = false): Promise<Warning[]> {
   const outcome = await load(code)
@@ -36,8 +36,8 @@ export async function warnAbout(
 }
 
 /**
- * Adds the warnings in a node's answer to those of `warnAbout`, and prints the new ones. They
- * depend on how the object is stored.
+ * Adds the warnings in a node's answer to those of `warnAbout`, and prints the new ones. A node may
+ * find more, because some warnings depend on how the object is stored.
  * @param answered the `warnings` of the answer
  */
 export function withNodeWarnings(
@@ -49,8 +49,8 @@ export function withNodeWarnings(
 ): { warnings?: Warning[] } {
   const shown = new Set(known.map(({ message }) => message))
   const ofNode: Warning[] = Array.isArray(answered) ? answered : []
-  // A node refers to "halley try" for what it has left out, and this command has just made those
-  // checks.
+  // If a node has skipped some checks, one of its warnings recommends "halley try". That warning is
+  // dropped, because this command has just made those checks.
   const added = ofNode.filter(
     ({ message }) => !shown.has(message) && !message.includes('"halley try"')
   )

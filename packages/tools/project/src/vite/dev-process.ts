@@ -10,7 +10,7 @@ const LAUNCHER = fileURLToPath(new URL('../../../cli/bin/halley.js', import.meta
 
 export type Failure = Extract<DevEvent, { event: 'failed' }>
 
-/** By their folders and flags. */
+/** The processes that are running, by their folder and flags. */
 const running = new Map<string, DevProcess>()
 
 export class DevProcess extends EventEmitter<{ event: [DevEvent] }> {
@@ -22,10 +22,15 @@ export class DevProcess extends EventEmitter<{ event: [DevEvent] }> {
   readonly #name: string
   #users = 0
 
-  /** Vite creates a new server before it closes the old one, so both share the process. */
+  /**
+   * Returns the process for this folder and these flags, and starts it if necessary. Each call
+   * needs a `release`. Users are counted, because a restarting Vite creates its new server before
+   * it closes the old one.
+   */
   static async use(folder: string, flags: readonly string[]): Promise<DevProcess> {
     const name = JSON.stringify([folder, flags])
-    // Changed flags need the same ports and the same data folder.
+    // If the flags have changed, the old process has to end first, because the new one needs its
+    // ports and its data folder.
     for (const [other, process] of running)
       if (other !== name && JSON.parse(other)[0] === folder) await process.#end()
     const process = running.get(name) ?? new DevProcess(name, folder, flags)

@@ -83,7 +83,8 @@ export default function halley({
       })
       server.middlewares.use((request, response, next) => {
         if (!request.url?.replace(/\?.*/s, '').endsWith('/halley.json')) return next()
-        // Without a server of its own, Vite passes no WebSockets on.
+        // In middleware mode, Vite has no HTTP server of its own, and passes no WebSockets on. The
+        // page then gets the node's address instead of the proxy's.
         sendOptions(page, server.httpServer ? undefined : node, request, response).catch(next)
       })
       return () => {
@@ -109,9 +110,10 @@ export default function halley({
 }
 
 /**
- * A phone reaches Vite under an address of this machine that the node does not know. The page's own
- * requests are therefore passed on as local ones. Any other request keeps its Host and Origin, so
- * that the node refuses other sites, and names that DNS can rebind.
+ * Rewrites the Host and Origin of the page's own requests to `localhost`, before the proxy passes
+ * them to the node. The node would otherwise refuse a phone, for example, which reaches Vite under
+ * an address that the node does not know. Any other request keeps its headers, so the node still
+ * refuses other sites, and names that DNS can rebind.
  * @param allowedHosts names that the developer trusts, as Vite takes them: a leading dot includes
  *   subdomains
  */
@@ -162,8 +164,8 @@ function follow({ ws, config: { logger } }: ViteDevServer, dev: DevProcess): () 
   const hear = (event: DevEvent): void => {
     const isError = event.event === 'failed' || (event.event === 'logged' && event.isBug)
     logger[isError ? 'error' : 'info'](event.text.replace(/^(?!halley)/gm, 'halley: '))
-    // Without a connected page, Vite would keep the error for the first one that connects, by when
-    // it may be fixed.
+    // The error is sent only if a page is connected. Otherwise Vite would keep it for the first
+    // page that connects, by when it may be fixed.
     if (isError && ws.clients.size > 0) ws.send(overlayOf(event))
     const mayClearError = event.event === 'deployed' || event.event === 'removed'
     if (mayClearError && isOverlayShown) {
