@@ -36,7 +36,10 @@ const BESIDE: Record<string, string> = {
 
 const METERED = join(CHECKOUT, 'sandbox/src/wasm/metered.ts')
 
-/** What the program has in place of that file. The binary is beside it. */
+/**
+ * The code that replaces METERED in the bundle. It reads the interpreter's binary, which this
+ * script writes beside the program.
+ */
 const READS_METERED = `import { readFile } from 'node:fs/promises'
 export async function loadMetered() {
   return { module: new WebAssembly.Module(await readFile(new URL('./interpreter.wasm', import.meta.url))) }
@@ -45,7 +48,8 @@ export async function loadMetered() {
 const MAIN = join(CHECKOUT, 'packages/tools/cli/src/main.ts')
 
 /**
- * The packages that a short command may import on demand, each with its entry in the whole program.
+ * The packages that a short command (SHORT_COMMANDS in ../src/run.ts) may import on demand. Each is
+ * an entry of the whole program's bundle, under the name on the right.
  */
 const ON_DEMAND: Record<string, string> = {
   halley: 'halley',
@@ -102,8 +106,8 @@ const { metafile } = await build({
   metafile: isPackage
 })
 
-// The files that the whole program shares among its commands have all that any of them needs. So
-// the short commands are bundled again by themselves, which halves the code that they load.
+// In the bundle of the whole program, a shared chunk has everything that any command needs of it.
+// So the short commands are bundled again by themselves, which halves the code that they load.
 await build({
   ...FOR_NODE,
   entryPoints: { short: MAIN },
@@ -125,7 +129,8 @@ await build({
 })
 
 await buildConsole(join(folder, 'console'))
-// The interpreter gets its metering now, so that a node serves calls sooner after its start.
+// The sandbox's interpreter is instrumented to count instructions (metered) at build time, so that
+// a node serves calls sooner after its start.
 await writeFile(join(folder, 'interpreter.wasm'), (await loadMetered()).binary)
 if (metafile !== undefined) {
   const modules = Object.keys(metafile.inputs).filter((path) => !path.startsWith('builtin:'))
@@ -137,8 +142,9 @@ function sourceOf(name: string): string {
 }
 
 /**
- * The packages of the whole program have classes of their own, so `instanceof` fails on their
- * errors.
+ * The plugin for the bundle of the short commands. It leaves out the other commands, and points
+ * each import on demand at the whole program's bundle. That bundle has its own copy of every class,
+ * so `instanceof` fails on the errors of such an import.
  */
 function keepOnlyShortCommands(bundler: PluginBuild): void {
   // The launcher gives the other commands to the whole program.
@@ -152,10 +158,10 @@ function keepOnlyShortCommands(bundler: PluginBuild): void {
 }
 
 /**
- * When Node's own modules are imported, it reads all their exports, and some of these load further
- * modules: `node:http` loads a WebSocket client, which takes twice as long as Node's start. So each
- * importer gets a module of its own in their place, of which the bundler keeps the names that are
- * used.
+ * Makes an import of one of Node's modules read only the names that are used. A real import reads
+ * all exports, and some of these load further modules: `node:http` loads a WebSocket client, which
+ * takes twice as long as Node's start. So each importer gets a generated module instead, from which
+ * the bundler drops the unused names.
  */
 function importBuiltinsByName(bundler: PluginBuild): void {
   bundler.onResolve({ filter: /^node:/ }, ({ path, importer, kind }) =>

@@ -52,8 +52,9 @@ const UNWRITABLE = new Set(['EACCES', 'EPERM', 'EROFS', 'ENOSPC'])
 export function programIn(cache, entry) {
   const builds = join(cache, 'program')
   const list = join(cache, 'sources.txt')
-  // Listing the folders takes half as long as the digest. A new source matters only once another
-  // imports it.
+  // The fast path takes the list of sources from the last build, because listing the folders takes
+  // half as long as the digest. A new source is still noticed: it matters only once a known source
+  // has been changed to import it.
   const known = existsSync(list) ? readFileSync(list, 'utf8').split('\n') : []
   const unchanged = join(builds, digestOf(known), entry)
   if (existsSync(unchanged)) return pathToFileURL(unchanged).href
@@ -97,7 +98,8 @@ function buildInto(builds, build) {
     name,
     at: statSync(join(builds, name)).mtimeMs
   }))
-  // Other processes may still be building.
+  // Only the newest KEPT bundles stay. A recent `new-` folder stays too, because another process
+  // may still be building in it.
   const done = others.filter(
     ({ name, at }) => !name.startsWith('new-') || Date.now() - at > ABANDONED_MS
   )

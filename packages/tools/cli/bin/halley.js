@@ -5,7 +5,8 @@
 import './check-node.js'
 import { outlivesTerminal } from './hang-up.js'
 
-// Importing Node's modules would load all that they export, which adds a third to Node's own start.
+// Node's modules are fetched with `getBuiltinModule`. An import would load all that they export,
+// which adds a third to Node's own start.
 const { existsSync } = process.getBuiltinModule('node:fs')
 const module = process.getBuiltinModule('node:module')
 const { fileURLToPath } = process.getBuiltinModule('node:url')
@@ -23,7 +24,8 @@ const BUILT = new URL(`../../../../program/${entry}`, import.meta.url)
 const isPackage = existsSync(BUILT)
 
 /**
- * It is inside Halley's own folder, so only a user who could change Halley can plant code in it.
+ * The folder for compiled code and, in a checkout, for the bundles. It is inside Halley's own
+ * folder, so only a user who could change Halley can plant code in it.
  */
 const CACHE = fileURLToPath(
   new URL(

@@ -12,8 +12,8 @@
 const { readFileSync, readlinkSync } = process.getBuiltinModule('node:fs')
 
 /**
- * @param {string | undefined} started the environment variable `_` @param {string} proc folder in
- *   which Linux describes this process
+ * @param {string | undefined} started the environment variable `_`
+ * @param {string} proc folder in which Linux describes this process
  */
 export function outlivesTerminal(started = process.env._, proc = '/proc/self') {
   if (/(^|\/)nohup$/.test(started ?? '')) return true

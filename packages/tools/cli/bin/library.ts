@@ -32,12 +32,12 @@ const LIBP2P =
   /^(?:(?:libp2p|multiformats|uint8arraylist)(?:$|\/)|@(?:libp2p|chainsafe|multiformats|noble)\/)/
 
 /**
- * This one is bundled all the same. Its dependency calls `require`, which would fail in a program's
- * bundle. The peer ids and addresses that it reports come from the installed libraries.
+ * The one libp2p package that is bundled. Its dependency calls `require`, which would fail in a
+ * program's bundle. The peer ids and addresses that it reports come from the installed libraries.
  */
 const MDNS = '@libp2p/mdns'
 
-/** The only module that may ask for its URL. It expects to be anywhere. */
+/** The only module that may use `import.meta.url`, because it works wherever its file is. */
 const COMPILE_CACHE = join(CHECKOUT, 'packages/interfaces/library/src/start/compile-cache.ts')
 const OWN_PLACE = /\bimport\.meta\.(?:url|dirname|filename|resolve)\b/
 
@@ -48,8 +48,8 @@ const COMMON = {
   bundle: true,
   platform: 'node',
   target: 'node26',
-  // V8 keeps the text of a module, at two bytes a character if only one comment has a character
-  // beyond Latin-1.
+  // This also removes the comments. V8 keeps the text of a module in memory, and needs two bytes
+  // for each character if even one comment has a character beyond Latin-1.
   minifyWhitespace: true,
   // Node prints the whole line in which an uncaught error was thrown.
   lineLimit: 160,

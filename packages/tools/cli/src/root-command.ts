@@ -47,6 +47,7 @@ export function rootCommand(
   return program
 }
 
+/** Lets an option with fixed choices accept them in any letter case. */
 function chooseInAnyCase(option: Option): void {
   const { argChoices, parseArg } = option
   if (argChoices === undefined || parseArg === undefined) return

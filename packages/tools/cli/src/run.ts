@@ -51,7 +51,8 @@ export async function run(typed: readonly string[], output: Terminal): Promise<n
 
 const HELP = new Set(['commander.helpDisplayed', 'commander.version'])
 /**
- * The files that an experiment names are a part of it, and an invalid experiment is a usage error.
+ * The errors about a data file that a lab experiment names. Such a file is a part of the
+ * experiment, and an invalid experiment is a usage error.
  */
 const INVALID_EXPERIMENT = new Set(['DATA_INVALID', 'DATA_UNREADABLE'])
 

@@ -1,5 +1,6 @@
-// Takes a backup: copies the named nodes into the folder's draft, one at a time, and then decides
-// what becomes of the folder's earlier backup.
+// Takes a backup, for `halley backup`. It downloads the database of each node that the command
+// names, one at a time. Such a download is a copy. The copies go to a draft, a temporary folder
+// inside the backup's folder. Then it decides what becomes of the folder's earlier backup.
 //
 // A folder that has copies is in one of five states:
 //
@@ -12,7 +13,9 @@
 //   in use       A restore or another program has a copy open.
 //
 // A new backup either continues the earlier one, and so keeps all its copies (`#begin`), or
-// replaces it (`#replace`). folder.ts describes the folder, its draft and its notes, and cut.ts the
+// replaces it (`#replace`). An earlier backup that may still be needed is not deleted but set
+// aside: it moves to a subfolder. A "replaced" backup is such a subfolder that a later command may
+// delete (`#prune`). folder.ts describes the folder, its draft and its notes, and cut.ts the
 // consistent snapshot ("cut") of the ordered objects.
 import { existsSync, mkdirSync, rmSync, statfsSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
@@ -173,8 +176,13 @@ class BackupRun {
   }
 
   /**
-   * Takes over the copies that this backup continues. Returns the folder's earlier backup, which
-   * may have no copies.
+   * Decides which existing copies the new backup keeps, and enters them into `#copies`:
+   * - those of the folder, if the command only adds nodes to its backup, or if --resume finds the
+   *   backup unfinished or names too few of its nodes;
+   * - those of a draft that a failed command has left, with --resume.
+   * In both cases they must be recent, and from this cluster. Any other draft is set aside or
+   * deleted.
+   * @returns the folder's earlier backup, which may have no copies
    */
   async #begin(): Promise<Backup> {
     const { resume = false } = this.#options
@@ -197,15 +205,16 @@ class BackupRun {
   }
 
   /**
-   * Whether the backup has none of the named nodes. A script may copy one node with each command.
+   * Whether the command only adds nodes: the earlier backup has none of the named ones. A script
+   * may copy one node with each command.
    */
   #isExtending(earlier: Backup): boolean {
     return !nodesIn(earlier).some((id) => this.#targets.has(id))
   }
 
   /**
-   * Whether the named nodes are a part of a backup that has enough copies, and are too few to
-   * replace it.
+   * Whether the earlier backup has enough copies, and the command names only some of its nodes, too
+   * few for a backup of their own. With --resume, such a command keeps the earlier backup.
    */
   #namesTooFewOf(earlier: Backup): boolean {
     const nodes = new Set(nodesIn(earlier))
@@ -232,9 +241,10 @@ class BackupRun {
   }
 
   /**
-   * Whether a backup has to be set aside instead of deleted. A script that is run again with
-   * --resume relies on its recent copies. And nobody expects to lose the copy of a node that the
-   * command did not name.
+   * Whether an existing backup has to be set aside instead of deleted. There are two cases. With
+   * --resume, a recent backup is kept, because a script that is run again relies on its copies. And
+   * a backup is kept if it has a node that the new one leaves out, because nobody expects to lose
+   * the copy of a node that the command did not name.
    */
   #mustKeep(backup: Backup): boolean {
     return (this.#options.resume === true && isRecent(backup)) || this.#omitsPeerOf(backup)
@@ -250,6 +260,9 @@ class BackupRun {
     )
   }
 
+  /**
+   * @param isInPlace whether each copy moves from the draft into the folder before the next begins
+   */
   async #copyAll(isInPlace: boolean): Promise<void> {
     for (const [id, target] of this.#targets) {
       if (isInPlace && this.#unreported.length > 0) await this.#swap(this.#unfinished())
@@ -271,6 +284,7 @@ class BackupRun {
     this.#unreported.push({ id, verb: 'copied' })
   }
 
+  /** Ends a backup in which some node has failed. The finished copies are kept for --resume. */
   async #fail(isInPlace: boolean): Promise<never> {
     this.#cut.leave()
     if (this.#copies.size === 0) rmSync(this.#draft, { recursive: true, force: true })
@@ -286,7 +300,11 @@ class BackupRun {
     throw advice.length === 0 ? failure : resumable(failure, advice.join('; '), { failed })
   }
 
-  /** @param replaced the paths of the backups that earlier commands have replaced */
+  /**
+   * Makes the new copies the folder's backup, deletes the replaced backups that are no longer
+   * needed, and warns of what a restore would miss.
+   * @param replaced the paths of the backups that earlier commands have replaced
+   */
   async #finish(earlier: Backup, replaced: readonly string[]): Promise<void> {
     await this.#cut.end()
     // A finished backup that gains no copy is as whole as it was, even if the cluster has grown
@@ -301,8 +319,8 @@ class BackupRun {
     const isContinued = this.#continues(earlier)
     if (isContinued) await this.#swap(backup)
     else await this.#replace(earlier, backup, flaws)
-    // A command that only continues a backup has set none aside, so the script may still rely on
-    // the last one.
+    // If this command has only continued a backup, it has set none aside. A script may then still
+    // rely on the backup that was set aside last, so `#mustKeep` applies to the replaced ones.
     const isNeeded = (aside: Backup) =>
       isContinued ? this.#mustKeep(aside) : this.#omitsPeerOf(aside)
     for (const path of replaced) {
@@ -319,9 +337,9 @@ class BackupRun {
   }
 
   /**
-   * Before new copies take room, deletes the replaced backups of which the folder's backup has
-   * every node. Recent ones stay while the disk has room to spare. So room for two backups is
-   * enough, however often a script runs.
+   * Frees disk space before the new copies are made. It deletes replaced backups, but only those
+   * whose nodes are all in the folder's backup too. A recent one stays while the disk has room to
+   * spare. So room for two backups is enough, however often a script runs.
    */
   async #makeRoom(): Promise<void> {
     const earlier = ownBackup(this.#folder)
@@ -329,7 +347,7 @@ class BackupRun {
     const nodes = new Set(nodesIn(earlier))
     for (const path of replacedIn(this.#folder).sort()) {
       const aside = ownBackup(path)
-      // An unfinished backup may be later than the folder's.
+      // An unfinished backup is kept, because it may be newer than the folder's backup.
       if (aside.isIncomplete || !nodes.isSupersetOf(new Set(nodesIn(aside)))) continue
       const { bavail, bsize } = statfsSync(this.#folder)
       const isDiskShort = bavail * bsize < ROOM_IN_BACKUPS * bytesOf(earlier)
@@ -338,8 +356,9 @@ class BackupRun {
   }
 
   /**
-   * Whether nobody can miss a replaced backup: it is old, or nothing in it has changed since. The
-   * folder's backup then stands for it, but only --resume will set that one aside in its turn.
+   * Whether a replaced backup is no longer needed. That holds if it is old. It also holds if the
+   * folder's backup has all its objects unchanged, and so can take its place. The second case needs
+   * --resume: without that flag, the folder's backup is itself deleted when it is replaced.
    */
   async #isOutdated(aside: Backup): Promise<boolean> {
     if (!isRecent(aside)) return true
@@ -347,8 +366,8 @@ class BackupRun {
   }
 
   /**
-   * Deletes a replaced backup, unless the folder's backup may lack objects that are still alive, or
-   * its copies are worse.
+   * Deletes a replaced backup. It is kept if the folder's backup cannot be read, has more flaws, or
+   * may lack some of its objects.
    */
   async #prune(path: string): Promise<void> {
     const backup = ownBackup(this.#folder)
@@ -361,10 +380,11 @@ class BackupRun {
   }
 
   /**
-   * Whether the new backup has every object of an older one, which has copies of these databases.
-   * Each object is in N of them, or in all if there are fewer. If the new backup lacks that many,
-   * for example because the nodes have lost their disks, it may lack an object too. The set is
-   * empty if the older copies cannot be opened, and the answer is then no.
+   * Whether `backup` is sure to have every object of an older backup. Each object is in N of the
+   * older backup's databases, or in all if there are fewer. If `backup` lacks that many of them,
+   * for example because the nodes have lost their disks, it may lack an object too.
+   * @param databases the ids of the older backup's databases. The set is empty if its copies cannot
+   *   be opened, and the answer is then no
    */
   async #covers(backup: Backup, databases: ReadonlySet<string>): Promise<boolean> {
     const replicas = Math.min(databases.size, this.#quorum.n)
@@ -373,8 +393,8 @@ class BackupRun {
   }
 
   /**
-   * Puts the new backup in the place of the earlier one, unless that is in use, or is whole while
-   * the new one is flawed. The earlier backup is:
+   * Puts the new backup in the place of the earlier one. It throws instead if the earlier one is in
+   * use, or is whole while the new one is flawed. The earlier backup is:
    * - set aside until the user deletes it, if it may have objects that the new one lacks;
    * - set aside until a later backup deletes it, if somebody may still rely on it (`#mustKeep`);
    * - deleted otherwise.
@@ -411,15 +431,18 @@ class BackupRun {
     const { n, r } = this.#quorum
     const absent = nodesIn(earlier).filter((id) => !this.#copies.has(id))
     const down = absent.filter((id) => this.#known.has(id))
-    // N nodes may be all the homes of an object.
+    // N nodes may be all the replicas of some object.
     if (down.length >= n) return `it lacks ${down.join(', ')}`
-    // A node that was restarted alone lists no peers, so none of them counts as down. Its quorum
-    // still shows that nodes are missing.
+    // A node that was restarted alone lists no peers, so `down` is empty although nodes are
+    // missing. That case shows in another way: fewer nodes are up than a read needs.
     const up = this.#connected.union(this.#targets)
     if (absent.length === 0 || up.size >= r) return undefined
     return `it lacks ${absent.join(', ')}, and may be stale, because too few nodes are up for a read`
   }
 
+  /**
+   * Makes `#copies` the folder's backup. The folder's other copies move to `aside`, or are deleted.
+   */
   async #swap(notes: Backup, aside?: Aside): Promise<void> {
     const copies = [...this.#copies.keys()]
     const retired = ownCopies(this.#folder).filter(

@@ -1,6 +1,9 @@
-// The copies of a backup are from different moments. So the groups of ordered objects keep a
-// consistent snapshot in their databases meanwhile. The code calls that snapshot a cut. A backup is
-// most needed when something is wrong, so it continues without one, and warns.
+// Takes and holds the consistent snapshot of a backup. The nodes are copied one after the other, so
+// their copies are from different moments. Meanwhile, each Raft group therefore keeps its ordered
+// objects as of one common moment in its database. The code calls that snapshot a cut.
+//
+// If no cut can be taken, the backup warns and continues, because a backup is most needed when
+// something is wrong.
 import { type ApiRequest, ask, getJson, type Target } from '@halley/cli-kit'
 import { HeldCut } from '@halley/exports'
 import type { GroupView } from 'halley'

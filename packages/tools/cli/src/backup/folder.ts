@@ -18,9 +18,10 @@ import { basename, join } from 'node:path'
 import { CliError } from '@halley/cli-kit'
 import { readWholeSync } from '@halley/clock/files'
 
+/** What the small files CUT, NEEDED and INCOMPLETE say about the backup in their folder. */
 export interface Notes {
   readonly cut?: string | undefined
-  /** With fewer copies, all N homes of an object may be missing. */
+  /** How many copies a restore needs. With fewer, all N replicas of some object may be missing. */
   readonly needed: number
   /** Whether the folder has the marker INCOMPLETE, or should have it: the backup is unfinished. */
   readonly isIncomplete: boolean
@@ -31,19 +32,20 @@ export interface Backup extends Notes {
   readonly copies: readonly string[]
 }
 
-/** A subfolder for copies that leave the backup. */
+/** The subfolder to which an earlier backup is moved: `earlier-TIME` or `replaced-TIME`. */
 export interface Aside {
   readonly name: string
   readonly notes: Notes
 }
 
+/** The content of plan.json: how the folder changes when a new backup takes effect. */
 interface Plan {
   readonly notes: Notes
   /** The names of the new backup's copies. Each is in the draft, or in the folder already. */
   readonly copies: readonly string[]
   /** The names of the copies that leave the folder. */
   readonly retired: readonly string[]
-  /** The subfolder in which those stay as a backup of their own. Without one, they are deleted. */
+  /** Where the retired copies stay as a backup of their own. If absent, they are deleted. */
   readonly aside?: Aside | undefined
 }
 
@@ -69,8 +71,8 @@ function isTruncated(path: string): boolean {
 }
 
 /**
- * The copies that a backup may replace, whole or not. One with an identity is not among them,
- * because a node has been started on it.
+ * The names of the folder's copies, whole or not, which a new backup may replace. A copy with an
+ * identity.key is left out, because a node has been started on it.
  */
 export function ownCopies(folder: string): string[] {
   return namesIn(folder).filter(
@@ -144,12 +146,17 @@ export function readBackup(folder: string): Backup {
   throw new CliError('FILE_INVALID', message, { file: marker })
 }
 
+/** The backup while a swap is unfinished: each copy is in the draft, or has moved to the folder. */
 function plannedBackup(folder: string, { notes, copies }: Plan): Backup {
   const placeOf = (name: string) =>
     hasDatabase(join(draftOf(folder), name)) ? draftOf(folder) : folder
   return { ...notes, copies: copies.map((name) => join(placeOf(name), name)) }
 }
 
+/**
+ * The backup of a folder in which no swap is unfinished. The folder may also be a node's data
+ * folder.
+ */
 function settledBackup(folder: string): Backup {
   let names: string[]
   try {
@@ -204,6 +211,7 @@ export async function finishSwap(folder: string): Promise<void> {
   mkdirSync(bin, { recursive: true, mode: 0o700 })
   if (aside !== undefined) await writeNotes(bin, aside.notes)
   for (const name of retired) {
+    // After a kill, the new copy may have taken the old one's place already. It must stay there.
     const isReplaced = copies.includes(name) && !isInDraft(name)
     if (!isReplaced && existsSync(join(folder, name)))
       await move(join(folder, name), join(bin, name))
@@ -218,6 +226,9 @@ export async function finishSwap(folder: string): Promise<void> {
     rmSync(path, { recursive: true, force: true })
 }
 
+/**
+ * Moves the files that the user has put into the retired copies back, so that they are not deleted.
+ */
 async function returnUserFiles(bin: string, folder: string): Promise<void> {
   for (const name of ownCopies(bin))
     for (const file of userFilesIn(join(bin, name))) {
@@ -230,7 +241,10 @@ function userFilesIn(copy: string): string[] {
   return namesIn(copy).filter((file) => !DATABASE_FILE.test(file))
 }
 
-/** The marker is the first to come, and the last to go. */
+/**
+ * Writes the files of the notes. INCOMPLETE is written first or removed last, so that a kill
+ * between two files never makes an unfinished backup look finished.
+ */
 export async function writeNotes(
   folder: string,
   { cut, needed, isIncomplete }: Notes

@@ -1,5 +1,5 @@
-// Lets one backup at a time write to a folder. The lock is that of a data folder, which ends with
-// its process, even after `kill -9`.
+// Lets one backup at a time write to a folder. It locks the subfolder `halley-backup.part` in the
+// way that a node locks its data folder. Such a lock ends with its process, even after `kill -9`.
 import { existsSync, mkdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import { CliError } from '@halley/cli-kit'
@@ -7,8 +7,8 @@ import { steadyMs } from '@halley/clock'
 import { draftOf, workOf } from './folder.ts'
 
 /**
- * A script may start one command for each node at once, and each then waits for the copies of the
- * others.
+ * The longest wait for the lock. It is long, because a script may start one command for each node
+ * at once, and each command then waits until the others have made their copies.
  */
 const WAIT_MS = 6 * 3_600_000
 const RETRY_MS = 200
@@ -34,17 +34,19 @@ export async function lockFolder(
         `another backup is writing to ${folder}; nothing was changed`
       )
     if (attempt === 0) onWait()
-    // Two that begin together may both be refused, so their pauses differ.
+    // Two commands that try at the same moment may both be refused, so the pause is random.
     await setTimeout(RETRY_MS * (0.5 + Math.random()))
   }
 }
 
+/** Returns the function that releases the lock, or undefined if the caller has to try again. */
 async function tryLock(work: string): Promise<(() => Promise<void>) | undefined> {
   const { claimFolder } = await import('@halley/storage')
   mkdirSync(work, { recursive: true, mode: 0o700 })
   const inode = () => statSync(work, { throwIfNoEntry: false })?.ino
   const before = inode()
-  // The last holder removes the folder, and a lock on a removed folder keeps nobody out.
+  // The previous holder removes the folder when it unlocks, perhaps just now. A lock on a removed
+  // folder keeps nobody out, so it does not count.
   const isRemoved = () => before === undefined || inode() !== before
   try {
     const release = await claimFolder(work)

@@ -41,8 +41,8 @@ export async function holdsAllOf(backup: Backup, earlier: Backup): Promise<boole
 }
 
 /**
- * The ids of the databases that were copied. A node that has lost its disk has another one, even if
- * it keeps its own id.
+ * The ids of the databases that were copied. A node that has lost its disk has a database with a
+ * new id, even if the node's own id is the same.
  */
 export async function databasesOf({ copies }: Backup): Promise<Set<string>> {
   const { openLmdbStorage } = await import('@halley/storage')

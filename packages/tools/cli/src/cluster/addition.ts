@@ -30,7 +30,7 @@ export interface Addition {
   /** The new text of existing files, by their path in the cluster's folder. */
   readonly changes: ReadonlyMap<string, string>
   readonly addresses: NodeAddresses
-  /** What is left to the user. */
+  /** Sentences that tell the user what remains to be done by hand. */
   readonly notes: readonly string[]
 }
 
@@ -195,7 +195,10 @@ async function readMember(file: string, folder: string): Promise<Member> {
   return { folder, settings, host, dialled, port, peerPort: Number(peerPort), pagePort }
 }
 
-/** The cluster's first ports, or the next ones that no node of that machine has. */
+/**
+ * The ports of the new node. Each is the one that the user wants, or else the lowest port of its
+ * kind in the cluster, raised until no node on the same machine has it.
+ */
 function freePorts(members: readonly Member[], host: string, wanted: Partial<Ports>): Ports {
   const neighbours = members.filter((member) => member.host === host)
   const taken = new Set(

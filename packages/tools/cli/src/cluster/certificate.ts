@@ -9,7 +9,7 @@ const DAY_MS = 86_400_000
 /**
  * The certificate and its private key, in PEM. It is valid for `localhost` too, for tunnels and for
  * commands on the node's own machine.
- * @param name tells it from the other certificates that a client trusts
+ * @param name the common name, which distinguishes the certificate from others that a client trusts
  */
 export async function selfSigned(
   name: string,

@@ -8,7 +8,10 @@ import { selfSigned } from './certificate.ts'
 
 export const LOOPBACK = '127.0.0.1'
 
-/** The range of a port. It leaves room for the further nodes of a machine. */
+/**
+ * The allowed range of `--port` and its like. It ends below 65,535, because further nodes on the
+ * same machine get the following ports.
+ */
 export const PORTS = [1, 65_000] as const
 
 export interface Ports {
@@ -119,8 +122,9 @@ export async function clusterFiles(plan: ClusterPlan): Promise<Map<string, strin
 }
 
 /**
- * A node listens on all addresses of its machine, because in a cloud the public one belongs to none
- * of its interfaces. Without TLS, only a proxy on that machine may reach its HTTP interface.
+ * The addresses of the node on this host. A node listens on all addresses of its machine, because
+ * in a cloud the public address belongs to none of its interfaces. Without TLS, only a proxy on
+ * that machine may reach its HTTP interface.
  */
 export function addressesOf(
   host: string,

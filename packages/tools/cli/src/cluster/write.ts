@@ -1,5 +1,5 @@
-// Writes the files of a cluster, so that only their owner can read them, and so that a full disk
-// leaves nothing half written.
+// Writes the files of a cluster, so that only the current user can read them, and so that a full
+// disk leaves nothing half written.
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises'

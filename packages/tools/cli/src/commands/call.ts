@@ -76,8 +76,8 @@ export function addCall(program: Command, terminal: Terminal): void {
         if (each !== undefined) {
           if (options.progress === undefined && (await isStream(each)))
             command.error('error: a load from a pipe needs --progress, so that it can be continued')
-          // Fields are blanked, not left out, so that an error has the right number of its
-          // argument.
+          // An argument such as `{name}` stands for a field, and is not parsed. It is replaced by
+          // an empty text instead of being left out, so that an error names the right position.
           const blanked = typed.map((text) => (fieldOf(text) ? '' : text))
           const constants = methodArguments(command, blanked)
           const args = typed.map((text, at) => {

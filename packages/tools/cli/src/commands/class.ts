@@ -266,9 +266,11 @@ async function finalStatusOf(
     )
     if (view === undefined) return statusOf(options, name)
     if (isStuck(view) || (view.state !== 'upgrading' && !(await isBuilding(retries, view)))) {
-      // The list has what the last sweep saw, and the status what the instances have now.
+      // The list of classes shows only what the last sweep saw. The status reads the instances
+      // themselves, so it has to confirm the result.
       const status = await statusOf(options, name)
-      // If stuck migrations have just ended, the sweep may have more to do.
+      // If the list showed stuck migrations, and the status shows none, they have just ended. The
+      // sweep may then have more to do, so the polling continues.
       const isFinal = status.migrating === undefined ? !isStuck(view) : isStuck(status)
       if (isFinal) return status
       view = status

@@ -1,6 +1,8 @@
 // halley cluster init HOST…: writes the files for a production cluster, with a secret, tokens and
-// TLS. ../cluster/files.ts has their contents. halley cluster add [HOST]: prepares a further node
-// (../cluster/addition.ts), and says what to copy and to restart.
+// TLS. ../cluster/files.ts has their contents.
+//
+// halley cluster add [HOST]: prepares a further node (../cluster/addition.ts), and says what to
+// copy and to restart.
 import { randomBytes } from 'node:crypto'
 import { dirname, join } from 'node:path'
 import {
@@ -96,7 +98,8 @@ export function addCluster(program: Command, terminal: Terminal): void {
 }
 
 /**
- * Only leaders run code, and five groups for each node spread them evenly (docs/operate/layout.md).
+ * The number of Raft groups for a cluster of this size. Only the leader of a group runs its
+ * objects' code, and five groups for each node spread the leaders evenly (docs/operate/layout.md).
  */
 function groupsFor(nodes: number): number {
   const { default: fewest, range } = TUNING_OPTIONS.orderedGroups
@@ -120,8 +123,9 @@ async function init(
   const settings = {
     placement: options.placement,
     groups,
-    // Long enough for a reboot, which then moves only the writes that the node has missed. A ring
-    // has no stand-ins.
+    // When a node has been down for this long, a stand-in node receives all its copies. Two minutes
+    // allow for a reboot, after which only the missed writes have to be sent. A ring has no
+    // stand-ins.
     ...(options.placement !== 'ring' && { 'stand-in-after': '2m' }),
     ...(!tls && { 'http-proxy': [LOOPBACK] }),
     'jwt-keys': hasKeysFile ? 'jwks.json' : jwtKeys,

@@ -1,6 +1,9 @@
 // halley deploy: deploys the classes, workflows and page of a project, or the classes in the named
-// files; packages/tools/project has the steps. halley deploy KEY FILE: gives a single object new
-// code. Both keep the state.
+// files. packages/tools/project has the steps.
+//
+// halley deploy KEY FILE: gives a single object new code.
+//
+// Both keep the stored state.
 import { existsSync, statSync } from 'node:fs'
 import { extname } from 'node:path'
 import {
@@ -179,7 +182,8 @@ async function deployProject(deploy: Deploy, folder: string): Promise<void> {
   const plans = await plan(await compileAll(files), classes, options.percent)
   notePauses(deploy, plans)
   const releases = await releasesAt(options)
-  // A page may need the new methods, so it waits until all instances have them.
+  // A deploy with --percent leaves the page as it is. The new page may call new methods, so it has
+  // to wait until all instances have them.
   const isWhole = (options.percent ?? 100) === 100
   if (!isWhole && !options.json && (await settingsOf(folder)).page !== undefined)
     terminal.err('note: the page stays as it is until a deploy without --percent')
@@ -205,7 +209,7 @@ async function deployProject(deploy: Deploy, folder: string): Promise<void> {
     apply(changed, classes, options.percent)
   )
   const names = plans.map(({ name }) => name)
-  // A canary is recorded only as the successor of a release.
+  // A deploy with --percent is recorded as a release only if there is an earlier release.
   const isRecorded = isWhole || releases.length > 0
   const release = isRecorded ? await addRelease(options, names, page) : undefined
   const unchanged = plans.filter(({ change }) => change === 'unchanged').map(({ name }) => name)
@@ -248,8 +252,8 @@ async function deployFiles(deploy: Deploy, files: readonly string[]): Promise<vo
   const deployed = await undoably(compiled, options, terminal, () =>
     apply(compiled, classes, options.percent)
   )
-  // This deploy is recorded as a release too. Otherwise `halley rollback` would also take back the
-  // deploy before it.
+  // If the cluster has releases, this deploy is recorded as one too. Otherwise `halley rollback`
+  // would also take back the deploy before it.
   const releases = await releasesAt(options)
   const names = compiled.map(({ name }) => name)
   if (releases.length > 0) await addRelease(options, names)
@@ -261,7 +265,10 @@ function note({ options, terminal }: Deploy, warning: string): void {
   printWarning(terminal, options, warning, 'note')
 }
 
-/** @param all the classes as the deploy leaves them */
+/**
+ * Warns of each class whose rollout stays paused.
+ * @param all the classes as the deploy leaves them
+ */
 function notePauses(deploy: Deploy, all: readonly { readonly view?: ClassView }[]): void {
   for (const { view } of all) {
     if (!view?.isPaused) continue

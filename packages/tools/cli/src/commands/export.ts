@@ -65,6 +65,10 @@ export function addExport(program: Command, terminal: Terminal): void {
     })
 }
 
+/**
+ * Writes the export. `doubts` are the reasons why objects may be missing. `aside` is the file that
+ * got such an incomplete export, if `file` was left unchanged.
+ */
 async function exportTo(
   file: string,
   options: ExportCommand,
@@ -72,7 +76,8 @@ async function exportTo(
 ): Promise<
   ExportTotals & { readonly doubts: readonly string[]; readonly aside: string | undefined }
 > {
-  // Another node would have set aside other objects.
+  // --set-aside exports the old copies that one node has set aside after a long absence. Each node
+  // has its own, so the command must not fail over to another.
   const target = options.setAside ? firstNode(options) : options
   const collector = new Collector(new Retries(target, terminal), options.ordered)
   let output: Output | undefined
@@ -84,7 +89,8 @@ async function exportTo(
     const found = options.setAside
       ? await collector.collectSetAside(output)
       : await collector.collect(output, resumed?.checkpoint as Checkpoint | undefined)
-    // After a drop, the file of an earlier export may have the only copies.
+    // An empty result must not replace the file. After `halley repair --drop-set-aside`, an earlier
+    // export in that file may have the only copies.
     if (options.setAside && found.objects === 0)
       throw new CliError('NOT_FOUND', 'this node has set nothing aside, so no file was written')
     return { ...found, aside: await output.finish(found.doubts.length === 0) }

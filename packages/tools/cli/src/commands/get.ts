@@ -1,5 +1,7 @@
 // halley get KEY: prints an object's answer. If concurrent writes conflict, it prints all versions
-// (siblings), and fails. halley source KEY: prints the code of an object, if the object allows it.
+// (siblings), and fails.
+//
+// halley source KEY: prints the code of an object, if the object allows it.
 
 import {
   aligned,
@@ -123,7 +125,8 @@ async function showConflict(
     columns(siblings.map(rowOf))
   ]
   if (options.ownCopy) return [...lines, `From ${OWN_COPY}.`].join('\n')
-  // The remedy depends on whether they have code.
+  // The way to resolve the conflict depends on whether the versions have code, which only an
+  // inspection tells.
   const inspected = await askObject(options, key, { method: 'GET', path: '/inspect' })
   return [
     ...lines,

@@ -1,6 +1,10 @@
-// halley init: creates an application, with a class, a page and a test. halley init NAME: creates a
-// project with a single object and its test. halley lab init: creates a project with a protocol and
-// experiments. The files are copies of those in `packages/tools/cli/template`, under the new name.
+// The commands that create a project:
+//
+//   halley init        an application, with a class, a page and a test
+//   halley init NAME   a single object and its test
+//   halley lab init    a protocol and experiments
+//
+// The files are copies of those in `packages/tools/cli/template`, under the new name.
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, relative, resolve, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -106,6 +110,7 @@ function shortPath(path: string): string {
   return way.startsWith('..') ? path : way
 }
 
+/** What the command prints beside each file that it has made. */
 const ABOUT: Readonly<Record<string, string>> = {
   'board.ts': 'the class',
   'board.test.ts': 'its test',
@@ -165,8 +170,8 @@ async function scaffold(path: string, kind: Kind): Promise<Scaffold> {
     const file = relative(TEMPLATE, source).split(sep).slice(1).join('/')
     // The template has no dot in the name, because npm leaves .gitignore out of packages.
     files.push(file.replace('tally', name).replace('gitignore', '.gitignore'))
-    // The name of the template's object is replaced in keys, file names and commands, and that of
-    // its type in the code.
+    // The template's object is called `tally`, and its type `Tally`. Both get the project's name,
+    // in keys, file names, commands and code.
     const content = (await readFile(source, 'utf8'))
       .replace(kind === 'lab' ? LAB : APP, name)
       .replaceAll(/['"]tally['"]|tally\.|put tally|get tally|deploy tally|# tally/g, (use) =>

@@ -1,5 +1,9 @@
 // halley inspect KEY: shows the versions of an object, the nodes that hold them, and the clients in
 // its room, but never its state or its code.
+//
+// "Owner" has two meanings here. `ownedBy` is the public key that owns the object. The field
+// `owner`, and "its owner" in the budgets, mean the account that the object's costs are charged to:
+// usually the node through which it was put.
 
 import { OBJECT_ROWS_BYTES } from '@halley/class-model'
 import {

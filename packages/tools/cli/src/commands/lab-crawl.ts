@@ -234,6 +234,10 @@ function silent(bootstrap: string, why: string): CliError {
   })
 }
 
+/**
+ * Creates the client that visits the nodes, for the Mainline DHT or for a kad-dht.
+ * @param known the addresses of the Mainline nodes that earlier crawls have found
+ */
 async function walkerFor(
   lab: typeof Lab,
   { bootstrap = [], mainline, protocol, contact }: CrawlCommand,

@@ -57,6 +57,7 @@ export function runningNetwork(options: NodesOptions, terminal: Terminal): Runni
     },
     logs: (node, key, after) =>
       readAt<Logged>(node, withQuery(objectPath(key, '/logs'), { after })),
+    // Whether the user has named every node: each named node answers, and knows only named ones.
     isWhole: async () => {
       const named = await Promise.all(
         nodes.map((node) => readAt<{ id: string }>(node, '/v1/status'))

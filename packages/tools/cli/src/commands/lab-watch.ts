@@ -37,8 +37,8 @@ const MONITOR = fileURLToPath(
 /** The object collects its replicas' observations after this many probes. */
 const PROBES_PER_COLLECTION = 6
 /**
- * A gap of more intervals than this means that a probe has missed the node. Timers may be late by
- * half an interval.
+ * If a node was not seen for more than this many probe intervals, a probe has missed it. It is more
+ * than 1, because a timer may be late by half an interval.
  */
 const SLACK = 1.5
 const MEDIAN_NOTE =
@@ -69,8 +69,8 @@ export interface Session {
   readonly from: number
   readonly to: number
   /**
-   * The node had not left when the observation ended, or when nearer nodes hid it. `to` is when it
-   * was last seen.
+   * The session has no known end: the node was still up when the observation ended, or when nearer
+   * nodes hid it from the object. `to` is then the time at which it was last seen.
    */
   readonly isUp: boolean
 }
@@ -157,8 +157,9 @@ async function watcherAt(retries: Retries, key: string): Promise<Watcher> {
 }
 
 /**
- * The filter `inSight` for an object, or undefined if it sees all nodes. In a large overlay, a node
- * that joins near the key hides the farthest one.
+ * The filter `inSight` for an object, or undefined if the object sees all nodes. An object sees
+ * only the REPLICAS nodes nearest to its key. So in a large network, a node that joins near the key
+ * hides the farthest one, although that has not left.
  */
 async function sightOf(
   retries: Retries,
@@ -204,8 +205,8 @@ export function sessionsOf(seen: readonly Observations[]): Session[] {
   const all = seen.flatMap(({ periods, everyMs, inSight = (nodes) => nodes }) => {
     const latest = Math.max(...Object.values(periods).flat(2))
     const entries = Object.entries(periods)
-    // A node has left if a later probe missed it, although the nodes that were up then cannot have
-    // hidden it.
+    // A node that was last seen at `last` has left if two things hold. A later probe has run
+    // without seeing it. And it would have been in sight among the nodes that were up then.
     const hasLeft = (node: string, last: number): boolean => {
       const missedBy = last + SLACK * everyMs
       const others = entries.filter(([, its]) =>
@@ -226,8 +227,8 @@ export function sessionsOf(seen: readonly Observations[]): Session[] {
       const joined: typeof periods = []
       for (const period of periods) {
         const before = joined.at(-1)
-        // An object that has not seen the node leave says nothing about the time after its last
-        // collection.
+        // A new session begins only if the node is known to have left before this period. If
+        // `before.isUp`, nobody has seen it leave, so a gap proves nothing.
         if (
           before === undefined ||
           (!before.isUp && period.first > before.last + SLACK * before.everyMs)

@@ -285,8 +285,8 @@ async function runLab(command: Command, typed: string, terminal: Terminal): Prom
       'INTERRUPTED',
       `the measurement is incomplete; ${folder} has the results so far. The same command moves them to ${join(folder, 'interrupted')}, and ${isOpen ? 'continues the run' : 'measures the unfinished runs from their start'}`
     )
-  // The command fails if a mean is out of bounds, also where the seeds leave the expectation
-  // undecided.
+  // The command fails if a mean is outside its expected range. That holds even if the seeds are too
+  // few to decide the expectation.
   const misses = verdicts.filter(
     ({ found, expectation: { low, high } }) =>
       found === undefined || found.mean < low || found.mean > high
@@ -357,7 +357,8 @@ function showStudy(lab: typeof Lab, study: Lab.Study, folder: string): string {
   const metrics = lab.columnsOf(study)
   const cell = (metric: string, found: Lab.Estimate | undefined) =>
     found === undefined ? '–' : lab.shown(metric, found.mean, found.within)
-  // With many variants, each gets a row. With few, each gets a column.
+  // Each metric gets a row, and each variant a column. With more than MAX_COLUMNS variants, the
+  // table is transposed below.
   const rows = metrics.map((metric) => [
     metric,
     ...variants.map((variant) => cell(metric, lab.estimateOf(variant, metric)))

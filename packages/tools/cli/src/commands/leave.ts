@@ -64,7 +64,8 @@ export async function leave(
   terminal: Terminal,
   warningMs = WARNING_MS
 ): Promise<void> {
-  // Any node can remove a member, but no node may leave in place of another.
+  // Any node can remove a named member, so the first that answers is asked. Without a member, the
+  // asked node itself leaves, so the command must not fail over to another.
   const target =
     member === undefined
       ? firstNode(nodes)

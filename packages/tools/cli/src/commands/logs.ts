@@ -1,6 +1,8 @@
-// halley logs CLASS: prints what the instances of a class logged at all nodes. halley logs KEY: the
-// same for an object, at the given nodes. With --follow, both continue with what is logged from
-// then on.
+// halley logs CLASS: prints what the instances of a class logged at all nodes.
+// halley logs KEY: prints what an object logged at the given nodes.
+//
+// With --follow, both continue with what is logged from then on. A name does not tell whether it is
+// a class or an object, so the command reads both logs (`ClassLog` and `nodeLog`).
 
 import { setTimeout } from 'node:timers/promises'
 import {
@@ -82,8 +84,8 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
     return lines.flat().length
   }
   const kept = await ofClass.read()
-  // The key is read as an object's too, because an object may have the name of a class. But an
-  // instance's lines are in the log of its class.
+  // The logs of an object with this key are read too, because an object may have the name of a
+  // class. They are skipped for an instance (CLASS/ID), whose lines are in the log of its class.
   const objectLogs = () => (ofClass.isFound && !ofClass.isWhole ? [] : ofObject)
   const onFailure = (error: CliError) => terminal.err(explain(error, json))
   const failures: CliError[] = []
@@ -101,7 +103,8 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
   while (follow && (await outputDrained())) {
     await setTimeout(POLL_MS)
     const lines = await ofClass.read().catch((error: unknown) => {
-      // If the nodes' logs of the object are read too, those report a node that is down.
+      // The failure is reported only if no object logs are read. Otherwise their readers report the
+      // node that is down.
       if (!(error instanceof CliError)) throw error
       if (objectLogs().length === 0) ofClass.failed(error, onFailure)
       return []
@@ -111,8 +114,8 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
 }
 
 /**
- * The failures that an inspection shows and these lines do not. A timer or a merge may have run at
- * a node that was not asked.
+ * Inspects the object, and returns a line for each failure that it has recorded and that is not in
+ * `logged`. A timer or a merge may have failed at a node whose log was not read.
  */
 async function failuresKept(
   target: Target,
@@ -132,7 +135,7 @@ async function failuresKept(
     const unlogged = stuck.filter(({ cause }) => !logged.some(({ text }) => text.includes(cause)))
     return [...(hasFailedTick ? [] : ticks), ...unlogged.map((one) => showStuck(one, versions))]
   }
-  // The log of a deleted object is still of use.
+  // NOT_FOUND needs no warning: the user may be reading the log of a deleted object.
   if (answer.code !== 'NOT_FOUND' && !hasFailedTick)
     warn(
       `a timer may have failed at another node, but the object cannot be inspected: ${answer.code}: ${answer.message}`
@@ -149,7 +152,10 @@ interface NodeLine extends LogLine {
 /** Answers that mean that the key names no class, as far as this node or this token can tell. */
 const NO_CLASS = new Set(['CLASS_UNKNOWN', 'RIGHT_MISSING', 'KEY_INVALID'])
 
-/** Pages of one read. A class may log faster than its lines are read. */
+/**
+ * The most pages that one read fetches. Without a limit it might never end, since a class may log
+ * faster than its lines are read.
+ */
 const PAGES = 100
 
 /**
@@ -159,6 +165,7 @@ const PAGES = 100
 class ClassLog {
   /** Whether the key names the class, and not one instance. */
   readonly isWhole: boolean
+  /** Whether a node has confirmed that the class exists. */
   isFound = false
   readonly #target: Target | undefined
   readonly #name: string

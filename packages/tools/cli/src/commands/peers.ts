@@ -28,8 +28,8 @@ function show({ peers }: { readonly peers: readonly PeerView[] }): string {
 }
 
 /**
- * A node that listens on all interfaces lists its loopback addresses first, which do not tell where
- * it is.
+ * The first address that is not on loopback, if there is one. A node that listens on all interfaces
+ * lists its loopback addresses first, which do not tell where it is.
  */
 function shownAddress(addresses: readonly string[]): string {
   return (

@@ -167,6 +167,10 @@ export function addIndex(program: Command, terminal: Terminal): void {
     )
 }
 
+/**
+ * The `where` of an index query, from the values and from bounds such as `--lt`. For the key [city,
+ * price], `Oslo --lt 20` becomes {city: 'Oslo', price: {lt: 20}}.
+ */
 function whereOf(
   command: Command,
   { key, types = {} }: IndexDefinition,

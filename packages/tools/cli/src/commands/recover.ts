@@ -1,7 +1,12 @@
-// halley recover: lets a cluster continue without nodes that are permanently lost. It revives the
-// Raft groups that have lost their majority, creates the groups if no node may do so automatically
-// (`founded`), and frees the keys whose homes are missing. It can lose acknowledged writes, so it
-// first prints its plan.
+// halley recover: lets a cluster continue without nodes that are permanently lost. It may do three
+// things, each with its field in the node's answer:
+//
+//   groups         revives the Raft groups that have lost their majority
+//   founded        creates the groups, if there are none and no node may create them automatically
+//   missingHomes   stops waiting for lost replicas (homes) of always-writable objects, which frees
+//                  the keys that only they held
+//
+// It can lose acknowledged writes, so it first prints its plan.
 
 import {
   CliError,
@@ -69,6 +74,7 @@ function changesAnything({ founded, groups, missingHomes }: Recovery): boolean {
   return founded || groups.length > 0 || missingHomes !== undefined
 }
 
+/** What the plan would give up, as a text by which two plans are compared. */
 function lossesOf({ founded, groups, missingHomes }: Recovery): string {
   return JSON.stringify([
     founded,

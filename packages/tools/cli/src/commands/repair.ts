@@ -1,7 +1,11 @@
-// halley repair KEY: reads all replicas of the key (its homes), and sends each the versions that it
-// lacks. halley repair --all: makes a node run anti-entropy now, comparing all its copies with
-// those of the other replicas. halley repair --drop-set-aside: deletes the old copies that a node
-// has set aside because no other replica confirms them.
+// The three forms of `halley repair`:
+//
+//   KEY                reads all replicas of the key (its homes), and sends each the versions that
+//                      it lacks
+//   --all              makes a node run anti-entropy now, comparing all its copies with those of
+//                      the other replicas
+//   --drop-set-aside   deletes the old copies that a node has set aside because no other replica
+//                      confirms them
 import { setTimeout } from 'node:timers/promises'
 import {
   ask,
@@ -27,7 +31,10 @@ interface RepairCommand extends NodeOptions {
 /** The interval at which progress is polled. */
 const POLL_MS = 2_000
 
-/** A node may have set aside all its objects, and answers when the last one is dropped. */
+/**
+ * The timeout of --drop-set-aside. A node may have set aside all its objects, and answers only when
+ * the last one is dropped.
+ */
 const DROP_MS = 3_600_000
 
 export function addRepair(program: Command, terminal: Terminal): void {

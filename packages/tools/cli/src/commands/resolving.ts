@@ -1,5 +1,5 @@
-// The commands that make one version of an object's siblings, as `halley get` and `halley inspect`
-// suggest them.
+// The advice that `halley get` and `halley inspect` print if an object has concurrent versions
+// (siblings): the commands that resolve them into one. This file defines no command itself.
 import { quoted } from '@halley/cli-kit'
 import { isClassName } from '@halley/model'
 
@@ -46,7 +46,10 @@ export function showResolving(
   ]
 }
 
-/** An inspection does not tell an instance from a single object with such a key. */
+/**
+ * The commands that deploy new code for the key. A key such as `seats/7` gets two, because an
+ * inspection does not tell whether it is an instance of a class or a single object.
+ */
 function showDeploy(key: string): string[] {
   const [, name = ''] = /^([^/]+)\/./s.exec(key) ?? []
   const ofClass = isClassName(name)

@@ -1,6 +1,6 @@
 // halley rollback: returns to the previous release of the application, with its classes, workflows
-// and page (docs/build/pages.md). A class's `share` in a release is its canary: code that only some
-// instances run.
+// and page (docs/build/pages.md). If a class has a `share` in a release, it was deployed with
+// --percent, and only some of its instances run that code.
 
 import {
   type Command,
@@ -69,10 +69,14 @@ export function addRollback(program: Command, terminal: Terminal): void {
     })
 }
 
+/** The advice for instances that cannot take the earlier code after a rollback. */
 export const AFTER_ROLLBACK =
   'deploy the newer code again, or bring back the earlier state with "halley undo" if that deploy made a save'
 
-/** Warns of what the rollback of a class has not reached. Resolves to true if there is nothing. */
+/**
+ * Warns of what keeps the newer code after a rollback: the runs of a workflow that have begun, or
+ * instances that cannot take the earlier code. Resolves to true if there was no warning.
+ */
 export async function checkRollback(
   view: ClassView,
   options: NodeOptions,
@@ -91,7 +95,9 @@ function show(releases: readonly Release[]): string {
   if (releases.length === 0) return 'there are no releases; "halley deploy" in a project makes one'
   const rows = releases.map((release, at) => {
     const { number, classes, page, isRolledBack } = release
-    // The release before a rolled-back one may have been rolled back since.
+    // Each release is compared with the one that was current when it was made. A rolled-back
+    // release names that one in `follows`, which is needed because it may have been rolled back
+    // too.
     const followed = isRolledBack && releases.find((one) => one.number === release.follows)
     const before = followed || currentOf(releases.slice(0, at))
     const changed = classes.filter(

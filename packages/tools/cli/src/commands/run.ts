@@ -145,8 +145,8 @@ async function follow(
   let shown: string | undefined
   const anyNode = { failover: failoverOf(node), ...options, node: node[0] as string }
   for await (const { value, error } of changesAt(runPath(name, id, 'watch'), options, terminal)) {
-    // A method may be just starting the run. This get waits a second for it, and throws if it does
-    // not appear.
+    // The run may not exist yet, because a method of a class is just starting it. This get waits a
+    // second for the run, and throws if it does not appear.
     if (error?.code === 'RUN_UNKNOWN') await getJson(anyNode, `${runPath(name, id)}?wait=1s`)
     if (error !== undefined && 'method' in error && error.code !== 'RUN_UNKNOWN')
       throw new CliError(error.code, error.message, { method: 'status' })
@@ -218,7 +218,10 @@ function addCancel(parent: Command, terminal: Terminal): void {
     )
 }
 
-/** A run in another state may have a `cleanupError` too, but no resume repairs that. */
+/**
+ * The states in which a run can be resumed. A run in another state may have a `cleanupError` too,
+ * but no resume repairs that.
+ */
 const RESUMABLE = ['failed', 'cancelled']
 
 function addResume(parent: Command, terminal: Terminal): void {
@@ -333,7 +336,8 @@ async function listWorkflows(options: NodeOptions, terminal: Terminal): Promise<
 }
 
 /**
- * The index sorts by state first, so the latest runs of all states come from one query for each.
+ * The latest runs in any state. The index of runs sorts by state first, so this takes one query for
+ * each state.
  */
 async function latestOf(name: string, limit: number, retries: Retries): Promise<RunsPage['runs']> {
   // A run whose state changes meanwhile may be found twice.

@@ -45,7 +45,8 @@ export function addServe(program: Command, terminal: Terminal): void {
       'file that lists the application’s users, with lines such as "write ann:PASSWORD" and "read *" (default: none, so everybody has access, and --address has to be on loopback)'
     )
     .action((name: string, options: ServeCommand) => serve(command, name, options, terminal))
-  // The help is printed before the action, and an application is loaded only when it is named.
+  // The application's own options are added to the help in this hook. The action would be too late,
+  // because --help ends the command before it. Only the named application is loaded.
   let own = ''
   command.addHelpText('after', () => own)
   program.hook('preSubcommand', async ({ args }, chosen) => {

@@ -131,7 +131,10 @@ export function addStart(program: Command, terminal: Terminal): void {
   )
 }
 
-/** All values of --data. A service names its own before the operator's flags. */
+/**
+ * All values that --data was given, in their order, for ../node/data-folder.ts. There may be
+ * several, because a service passes its own --data before the operator's flags.
+ */
 const DATA_FLAGS = new WeakMap<Command, string[]>()
 
 export function withStartFlags(command: Command): Command {
@@ -248,7 +251,10 @@ function originOption(note = ''): Option {
   ).argParser(originsArgument)
 }
 
-/** @param application runs beside the node's HTTP interface, and has defaults for the node */
+/**
+ * Checks the flags, and runs the node until it is stopped. `halley serve` calls this too.
+ * @param application runs beside the node's HTTP interface, and has defaults for the node
+ */
 export async function start(
   command: Command,
   options: StartCommand,
@@ -305,6 +311,7 @@ export async function start(
 
 const BACKUP_EVERY_MS = parseDuration('1d')
 
+/** The options of scheduled backups. Undefined if no --backup-… flag is set. */
 function backupsOf({ data, backupEvery, backupFolder, backupKeep }: StartCommand) {
   if ((backupEvery ?? backupFolder ?? backupKeep) === undefined) return undefined
   const everyMs = backupEvery ?? BACKUP_EVERY_MS
@@ -313,10 +320,12 @@ function backupsOf({ data, backupEvery, backupFolder, backupKeep }: StartCommand
     folder: backupFolder ?? join(data, 'backups'),
     everyMs,
     keepMs,
-    // A retention that the operator has chosen holds whatever it costs.
+    // With the default retention, backups are thinned out further if they would fill the disk of
+    // the data folder. A retention that the operator has chosen holds whatever it costs.
     ...(backupKeep === undefined && { yieldsTo: data }),
-    // If `3m` was meant as months, older backups must stay. A schedule that really ran with these
-    // minutes has left none that old.
+    // `--backup-keep 3m` means minutes, but may have been meant as months. So backups that are far
+    // too old for it at the start are spared. If the schedule really ran with these minutes, it has
+    // left none that old.
     ...(backupKeep?.bareMinutes !== undefined && { sparedBefore: wallMs() - keepMs - 2 * everyMs })
   }
 }
@@ -344,7 +353,7 @@ function warningsOf({ backupEvery = BACKUP_EVERY_MS, backupKeep, tokens }: Start
  * Mistakes in flags and variables, with which the node could run without its secret or its tokens.
  */
 function mistakesOf(command: Command, { config }: StartCommand, webhooks: unknown = {}): string[] {
-  // The variables that the destinations name are no mistakes.
+  // A variable that the file of --webhooks names is the operator's own, whatever it is called.
   const named = JSON.stringify(webhooks)
   const env = Object.entries(process.env).filter(([name]) => !named.includes(`"env":"${name}"`))
   return [
@@ -357,8 +366,8 @@ function mistakesOf(command: Command, { config }: StartCommand, webhooks: unknow
 }
 
 /**
- * In `--zone $ZONE --tokens=FILE`, a variable that is not set makes the second flag the value of
- * the first.
+ * Finds flags that have taken another flag as their value. In `--zone $ZONE --tokens=FILE`, that
+ * happens if the variable is not set.
  */
 function swallowedFlags(command: Command): string[] {
   return command.options.flatMap((flag) => {

@@ -85,8 +85,8 @@ function refusedClients({ refused, allowed }: NonNullable<Status['http']>): stri
 }
 
 /**
- * Shows which versions of Halley the nodes run. Protocol levels (`forms`) are compared too, because
- * an unreleased build may support more than the release with the same version.
+ * Shows which versions of Halley the nodes run. `forms` is a node's protocol level. It is compared
+ * too, because an unreleased build may support more than the release with the same version.
  */
 function showPrograms({ version, forms, others }: ProgramsView): Row[] {
   if (others.every((other) => other.version === version && other.forms === forms))
@@ -143,6 +143,10 @@ function showReach(reach: Reach, addresses: readonly string[]): Row[] {
   ]
 }
 
+/**
+ * An "owner" here is an account that objects are charged to: usually the node through which they
+ * were put.
+ */
 function showBudgets(budgets: Status['budgets']): Row[] {
   const { objectsOverBudget, ownersOverBudget, shareUsed, storedBytes, storageUsed, ownersFull } =
     budgets

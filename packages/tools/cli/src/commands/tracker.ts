@@ -54,8 +54,8 @@ export function addTracker(program: Command, terminal: Terminal): void {
 }
 
 /**
- * The first of the other nodes that runs a tracker, if `first` says that it runs none. Otherwise
- * `first`, whose error the command then reports.
+ * Chooses the node of a tracker command. That is `first`, unless it says that it runs no tracker
+ * and one of the others runs one. If no node does, the command reports the error of `first`.
  */
 async function trackerAmong(first: Target, others: readonly Target[]): Promise<Target> {
   const isRunning = async (target: Target): Promise<boolean | undefined> => {
@@ -222,8 +222,9 @@ function addChange(parent: Command, terminal: Terminal, list: keyof typeof CHANG
         terminal.err(`halley: skipped ${plural(skipped.lines, 'invalid line')}`)
       for (const why of skipped.files) terminal.err(`halley: skipped a file: ${why}`)
       const text = hashes.toString('hex').replace(/.{40}/g, '$&\n')
-      // A failed download or export must not pass for a takedown, lift every takedown, or end every
-      // swarm.
+      // An input without info-hashes is refused, because it may come from a failed download or
+      // export. Otherwise a takedown would seem to have worked, or --replace would empty the list:
+      // that would lift every takedown, or end every swarm.
       const isAllInvalid = skipped.lines + skipped.files.length > 0
       if (text === '' && (isAllInvalid || !(replace && options.allowEmpty))) {
         const inputs = [...torrents, ...(file === undefined ? [] : [inputName(file)])]
@@ -385,7 +386,8 @@ function settingRows(settings: Settings): [string, string][] {
     ['join-dht', show(settings.joinDht)],
     ['full-scrape', show(settings.fullScrape)]
   ]
-  // A script that searches for "interval" expects one line.
+  // The row vary-interval is shown only if it is on, because a script that searches for "interval"
+  // expects one line.
   return settings.varyInterval ? [...rows, ['vary-interval', 'on']] : rows
 }
 

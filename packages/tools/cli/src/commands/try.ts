@@ -201,7 +201,10 @@ function payloadOf(
     : { from, class: from.replace(/\/.*/su, ''), method, args }
 }
 
-/** @throws CliError with the sandbox's code, for an event that failed */
+/**
+ * Runs the method or the event once, and returns the text to print.
+ * @throws CliError with the sandbox's code, for an event that failed
+ */
 async function report(
   sandbox: Sandbox,
   code: string,

@@ -116,8 +116,9 @@ export async function* changesAt(
         const change: Change = JSON.parse(data)
         yield change
         if (change.error?.code !== 'NO_MAJORITY' || nodes.length === 1) continue
-        // Another node may be on the majority side of a partition. It has to send the state even if
-        // that is unchanged, to clear the error.
+        // The node reaches no majority of the object's Raft group, so the next node is tried: it
+        // may be in the larger part of a partition. The last event is forgotten, so that the next
+        // node sends the state even if it is unchanged, which clears the error.
         lastEvent = undefined
         break
       }

@@ -158,7 +158,7 @@ export function addPut(program: Command, terminal: Terminal): void {
 
 /**
  * Prints the warnings about the code, or returns them for `--json`.
- * @param answered those of the node
+ * @param answered the warnings in the node's answer
  */
 async function warningsOfPut(
   code: string | undefined,
@@ -172,7 +172,11 @@ async function warningsOfPut(
   return withNodeWarnings(options.code, linted, answered, options, terminal)
 }
 
-/** The node refuses a send only when it runs, which may be long after the code was stored. */
+/**
+ * Warns if the code of an always-writable object calls `comet.send` or `comet.webhook`, which only
+ * ordered objects may. The node refuses such a call only when it runs, which may be long after the
+ * code was stored.
+ */
 export function warnOfSends(
   code: string | undefined,
   options: ObjectOptions,
@@ -190,8 +194,8 @@ export function handToOption(): Option {
 }
 
 /**
- * A key that is named on the command line implies `--owned`. That of the project or the environment
- * does not.
+ * Sets `--owned` if `--owner-key` was given on the command line. A key file that comes from the
+ * project or the environment does not imply it.
  */
 export function implyOwned(command: Command): void {
   if (command.getOptionValueSource('ownerKey') === 'cli') command.setOptionValue('owned', true)
@@ -328,8 +332,8 @@ export function addSet(program: Command, terminal: Terminal): void {
 
 function readValue(command: Command, typed: string, { text, jsonValue }: SetCommand): Value {
   if (text) return typed
-  // Windows removes the double quotes from JSON, so this is rarely a text that somebody wants to
-  // store.
+  // A value that begins like JSON but is invalid is refused, instead of being stored as text.
+  // Usually the shell of Windows has removed its double quotes.
   const advice =
     'write each double quote as \\" if the shell removes them, or store it as text with --text'
   const refuse = (reason: string) =>

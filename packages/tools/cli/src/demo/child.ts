@@ -41,8 +41,8 @@ export async function startChild(name: string, args: readonly string[]): Promise
     child.once('exit', () => resolve())
     child.once('error', () => resolve())
   })
-  // When a child dies, its end of the lifeline breaks. That error is ignored, since `gone` reports
-  // it.
+  // When the child dies, the pipe to its standard input breaks. That error is ignored, since `gone`
+  // reports the death.
   child.stdin.on('error', () => {})
   const { id, addresses, http } = await started(name, child)
   const kill = (): Promise<void> => {

@@ -1,6 +1,6 @@
 // The object of `halley demo` that watches its own replicas. Unlike examples/replica-monitor it
-// also checks them on a get, so the demo need not wait for a tick: ticks every second would use up
-// the object's allowance of operations.
+// also checks them on a get, so the demo need not wait for a tick: a timer that ticked every second
+// would use up the object's allowance of operations.
 import { type Child, nameOf } from './child.ts'
 import type { Narrator } from './narrator.ts'
 import { create, get, inspect, lookUp, waitFor } from './requests.ts'
@@ -22,8 +22,8 @@ const CODE = `export default {
 }`
 
 /**
+ * Puts the object under a key of which `victim` is a replica (a home), and returns that key.
  * @param victim the id of the node that will be killed
- * @returns a key of which that node is a home
  */
 export async function putMonitor(node: Child, victim: string, narrator: Narrator): Promise<string> {
   let number = 1

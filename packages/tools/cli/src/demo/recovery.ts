@@ -30,7 +30,10 @@ export async function bringBack(
   )
 }
 
-/** Each node has its own view, and the user may open the console of any. */
+/**
+ * The first problem that any node reports. All are asked, because each has its own view, and the
+ * user may open the console of any.
+ */
 async function firstProblem(nodes: readonly Child[]): Promise<string | undefined> {
   for (const node of nodes) {
     const health = (await request(node, {

@@ -29,8 +29,9 @@ const WAIT_MS = 20_000
 /** @throws CliError as `ask`, if the error is permanent or has lasted a minute */
 export async function request({ http }: Node, apiRequest: ApiRequest): Promise<Reply['body']> {
   const [id, startMs] = [randomUUID(), steadyMs()]
-  // With one id, an ordered request takes effect once. Any other gets a new id, since its
-  // coordinator may refuse a retry for good.
+  // A request for an ordered object keeps its id in all attempts, so that it takes effect once. Any
+  // other request gets a new id for each attempt, because its coordinator may refuse every retry
+  // with the old id.
   const isOrdered = apiRequest.path.startsWith('/v1/ordered/')
   for (let elapsedMs = 0; ; elapsedMs = Math.ceil(steadyMs() - startMs)) {
     try {

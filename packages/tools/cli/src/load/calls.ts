@@ -27,7 +27,10 @@ export interface RecordCall {
 
 const WHOLE_RECORD = '*'
 
-/** A colon or a quote makes it a JSON object instead. */
+/**
+ * Matches a placeholder such as `{name}`. Braces with a colon or a quote in them are a JSON object
+ * instead.
+ */
 const FIELD = /\{([^{}:"]+)\}/g
 
 /** The field that an argument such as `{name}` stands for. */
@@ -37,7 +40,8 @@ export function fieldOf(argument: string): string | undefined {
 }
 
 /**
- * @param warn is told what the file lacks or leaves in doubt.
+ * Yields a call for each record of the file.
+ * @param warn gets each warning about the file, as a sentence without its subject: "has no records"
  * @throws CliError FILE_UNREADABLE, FILE_INVALID
  */
 export async function* readCalls(

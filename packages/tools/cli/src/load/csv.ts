@@ -32,14 +32,20 @@ type Warn = ((doubt: string) => void) | undefined
 interface Typed {
   /** @throws CellError, CliError */
   read(cell: string, line: number): Value
+  /**
+   * Looks at a cell for the notation of its column, such as the decimal mark. Returns true once
+   * that is certain.
+   */
   learn?(cell: string): boolean
-  /** The types that settle an ambiguous cell. */
+  /** For the error message about an ambiguous cell: the types that the user can choose instead. */
   readonly exactTypes?: string
 }
 
 /**
- * @param fields the header has all of these
- * @param reopen reads the file again from its start. A pipe has none
+ * Yields the records below the header. If a cell is ambiguous, as `1,234` or `01/02/2026` is, the
+ * file is read again to find a cell of the same column that shows its notation.
+ * @param fields the fields that the calls need. The header has to have them all
+ * @param reopen reads the file again from its start. Undefined for a pipe
  * @throws CliError FILE_INVALID
  */
 export async function* csvRecords(
@@ -85,6 +91,10 @@ export async function* csvRecords(
 
 // ── the header ──
 
+/**
+ * Finds the header: the first line that has all the named columns. Titles may precede it. It warns
+ * if a later line could be the header too.
+ */
 function headerWith(named: readonly string[], head: string, warn: Warn): Start {
   const fits = (cells: readonly string[]) =>
     named.every((name) => cells.some((cell) => isAlike(cell, name)))
@@ -105,7 +115,10 @@ function headerWith(named: readonly string[], head: string, warn: Warn): Start {
   return header
 }
 
-/** Without a name to look for, a title cannot be told from the header. */
+/**
+ * Takes the first line that is not blank as the header, for a command that names no column. A title
+ * cannot be told from the header then, so this throws or warns if the line looks like one.
+ */
 function firstLineOf(head: string, warn: Warn): Start {
   const lines = head.split('\n')
   const at = lines.findIndex((line) => /[^\s,;|]/.test(line) && !/^"?sep=/i.test(line))
@@ -125,9 +138,9 @@ function firstLineOf(head: string, warn: Warn): Start {
 }
 
 /**
- * The names of the record's fields. If the header's letter case is not that of the command, the
- * named columns get the command's spelling, and the others JavaScript's: NAME and UnitPrice become
- * name and unitPrice.
+ * The names of the record's fields. They are those of the header, unless the command spells a
+ * column in another letter case. Then the named columns get the command's spelling, and the others
+ * are spelt as is usual in JavaScript: NAME becomes name, and UnitPrice unitPrice.
  */
 function namesOf({ line, cells }: Row, named: readonly string[], warn: Warn): readonly string[] {
   const header = cells.map((cell) => cell.trim())
@@ -159,6 +172,7 @@ function namesOf({ line, cells }: Row, named: readonly string[], warn: Warn): re
 const MARKS = { number: undefined, 'point-number': 'point', 'comma-number': 'comma' } as const
 const ORDERS = { date: undefined, 'dmy-date': 'day', 'mdy-date': 'month' } as const
 
+/** The reader for the cells of a column. Undefined for text, which needs none. */
 function typed(name: string, type: ColumnType, separator: string, warn: Warn): Typed | undefined {
   const json = (cell: string, line: number) => jsonAt(line, cell, `the column ${name}`)
   if (type === 'text') return undefined

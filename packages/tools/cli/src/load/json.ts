@@ -4,8 +4,8 @@
 import { atLine, type FileRecord, jsonAt } from './record.ts'
 
 /**
- * More than a call's arguments may take. Without it, a missing brace would draw the file into
- * memory.
+ * The longest record, which is more than a call's arguments may take. Without a limit, a missing
+ * brace would draw the whole file into memory.
  */
 const RECORD_CHARACTERS = 1_000_000
 

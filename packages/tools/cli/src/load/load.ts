@@ -10,7 +10,7 @@
 //
 // The progress file has a slot for each record. It is `new` if the call has had no effect, `sent`
 // if it may have had one, and `done` after a success. A `sent` call is retried with the id in its
-// slot, so that the cluster answers from its receipt.
+// slot, so that the cluster answers from its receipt: the stored result of the call with that id.
 
 import {
   askUntilAnswered,
@@ -93,14 +93,15 @@ export async function load(
 }
 
 /**
- * A short hash of the cluster, the class and the method, which names the progress file. So each of
- * these has its own progress, and so has a class that was removed and deployed again.
+ * The purpose of a load: a short hash of the cluster, the class and the method. It is part of the
+ * name of the progress file, so loading the same file elsewhere starts afresh. So does loading it
+ * into a class that was removed and deployed again.
  */
 async function purposeOf({ name, method }: LoadPlan, retries: Retries): Promise<string> {
   const { audience } = await retries.get<{ audience?: string[] }>('/v1/hello')
   // The first part of an audience is the cluster's id.
   const cluster = audience?.[0]?.split('.')[0]
-  // A token for visitors may call methods, and not list classes.
+  // The token of a web page may call methods, but not list classes.
   const list = await retries.get<ClassList>('/v1/classes').catch(unless('RIGHT_MISSING'))
   const since = list?.classes.find((one) => one.name === name)?.firstVersion
   return digestOf([cluster, name, method, ...(since ? [since] : [])]).slice(0, 8)
@@ -124,7 +125,9 @@ class Load {
   readonly #lastCalls = new Map<string, Promise<void>>()
   #unfinished = 0
   #firstRecordsRefused = 0
+  /** Wakes `#startAll` when a call has finished, so that fewer than CONCURRENCY are in flight. */
   #onRoom = (): void => {}
+  /** The error that ends the load. Once it is set, no further call begins. */
   #failure: unknown
 
   constructor(parts: LoadParts) {
@@ -196,6 +199,7 @@ class Load {
       )
   }
 
+  /** Makes one call, unless an earlier load has made it, and keeps its slot up to date. */
   async #make(call: RecordCall): Promise<Outcome> {
     const { plan, options, progress, retries } = this.#parts
     const earlier = progress.read(call.number)
@@ -209,10 +213,13 @@ class Load {
       await askUntilAnswered(options, request, { id: slot.id, sentAgoMs, retries })
     } catch (error) {
       if (!(error instanceof CliError)) throw error
-      // The cluster cannot tell whether the earlier attempt ran, and says so for every retry with
-      // its id. A repetition needs a new id.
+      // `isRemembered`: the cluster cannot tell whether the earlier attempt ran, and says so for
+      // every retry with its id. With --repeat-unknown, the slot is reset, and the call is made
+      // again with a new id.
       const isRepeated = isRetry && isRemembered(error) && options.repeatUnknown
-      // An error that is not about this call says nothing about an earlier attempt at it.
+      // A call without effect is reset too, so that the next load makes it again. But an error that
+      // every record would get, such as an unknown class, says nothing about an earlier attempt, so
+      // a retried call then stays `sent`.
       const isWithoutEffect = effectOf(error) === 'none' && !(isRetry && isOfAllRecords(error))
       if (isRepeated || isWithoutEffect) progress.write(call.number, { ...slot, state: 'new' })
       return isRepeated ? this.#make(call) : this.#outcomeOf(error, call)
@@ -232,6 +239,7 @@ class Load {
     return isRefusal ? 'refused' : 'unknown'
   }
 
+  /** Adds the record's line and id to the error, and advice if the arguments were refused. */
   #located(error: CliError, { line, id, emptyColumns }: RecordCall): CliError {
     const { options, plan } = this.#parts
     const { each } = options

@@ -3,7 +3,7 @@
 //
 // The file has a slot of fixed size for each record, so none has to be kept in memory. A call's id
 // is on disk before the call is sent. If the command dies before the answer, the next one repeats
-// the call with that id, and the cluster answers from its receipt.
+// the call with that id, and the cluster answers with the stored result if the call has run.
 import { createHash, randomBytes } from 'node:crypto'
 import { readSync, writeSync } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
@@ -22,7 +22,10 @@ export interface Slot {
   readonly sentAt: number
 }
 
-/** Where each part of a slot begins. A slot divides a disk sector, so a crash cannot tear it. */
+/**
+ * The offset of each field in a slot. The size of a slot divides that of a disk sector, so a crash
+ * cannot leave a slot half written.
+ */
 const AT = { state: 0, sentAt: 1, digest: 7, id: 16 }
 const SLOT_BYTES = 32
 

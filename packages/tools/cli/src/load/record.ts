@@ -9,7 +9,10 @@ export interface FileRecord {
   readonly fields: Readonly<Record<string, Value>>
 }
 
-/** The text of a file, with \n as its line end. Its beginning has been read. */
+/**
+ * The text of a file, with line feeds as its line ends. `head` is its beginning, which has been
+ * read already, and `rest` yields what follows.
+ */
 export interface Text {
   readonly head: string
   readonly rest: AsyncGenerator<string, void>

@@ -1,15 +1,16 @@
-// Chooses the data folder of a node, and looks for the node's data in the other places where an
-// operator may have left it.
+// Chooses the data folder for `halley start`. It also warns if a nearby folder has a database,
+// because the operator may have left the node's data there.
 //
-// A service and a container name their folder with --data, and the settings of
-// `halley cluster init`, which are copied into that folder, name its subfolder `data`. Both mean
-// the same node, so it uses the one that has a database.
+// The folder is the one that the flags and settings name, with one exception. A service or a
+// container names its folder with --data. The settings of `halley cluster init` are copied into
+// that folder, and name its subfolder `data`. Both mean the same node, so the node uses whichever
+// of the two has a database.
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { hasDatabase } from '../backup/folder.ts'
 
 export interface DataNames {
-  /** The folder that the flags and the settings come to. */
+  /** The folder that the flags name, or else the settings, or else the default. */
   readonly data: string
   /** The settings file. */
   readonly config?: string | undefined
@@ -27,9 +28,11 @@ export function chooseDataFolder(names: DataNames): {
   readonly warning?: string
 } {
   const { data, config, configured, flags } = names
-  // No node starts in a file, so the error is all that there is to say.
+  // If the path is a file, the start fails and says so. No warning is needed.
   if (existsSync(data) && statSync(data).isFile()) return { data }
   const isOther = (folder: string) => hasDatabase(folder) && realPath(folder) !== realPath(data)
+  // The exception above: the settings file lies in the folder of --data, and names another folder
+  // that has a database.
   const home = config ? dirname(config) : undefined
   if (
     home !== undefined &&
@@ -48,12 +51,15 @@ export function chooseDataFolder(names: DataNames): {
           warning: `${twice}. The node uses the second, which has its data. Name that one with --data`
         }
   }
-  // Two nodes rarely have folders like these, so the warning is repeated after the first start has
-  // created a database.
+  // The adjacent folders are the parent, the subfolders, and a sibling with the other usual name.
+  // They rarely belong to another node, so a database in one of them gets a warning even if this
+  // node has its own: the first start in a wrong folder creates one. The other places are searched
+  // only while this node has no database.
   const parent = dirname(resolve(data))
   const twins = USUAL.includes(basename(data)) ? USUAL.map((name) => join(parent, name)) : []
   const adjacent = [parent, ...subfolders(data), ...twins]
-  // Without a flag, the node may have run with settings before, or without them.
+  // Without --data, the node may have run in a usual folder before: beside its settings file, or in
+  // the working directory.
   const usual = flags.length > 0 ? [] : USUAL.flatMap((name) => [name, join(home ?? '.', name)])
   const isEmpty = !hasDatabase(data)
   const near = isEmpty ? [configured, home, ...flags, ...usual, ...adjacent] : adjacent
@@ -63,7 +69,7 @@ export function chooseDataFolder(names: DataNames): {
   return { data, warning }
 }
 
-// The start of the node reports a folder that cannot be used, so these two do not.
+// The next two functions ignore errors. The start of the node reports a folder that cannot be used.
 
 function realPath(folder: string): string {
   try {

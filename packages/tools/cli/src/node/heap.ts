@@ -1,7 +1,7 @@
 // Adapts V8's garbage collector to a node that runs for a long time, once it has started.
 //
-// The compilers keep their defaults. Lower thresholds warm a node up sooner, but a cluster that is
-// short of CPU then rides out a pause worse.
+// V8's optimizing compilers keep their default thresholds. Lower ones would warm a node up sooner,
+// but a cluster that is short of CPU would then cope worse when a node is paused.
 import { flushCompileCache } from 'node:module'
 import { PerformanceObserver } from 'node:perf_hooks'
 import { setTimeout } from 'node:timers/promises'
@@ -18,9 +18,10 @@ const SETTLED_MS = 3_000
 const QUIET_MS = 100
 
 /**
- * After this many busy seconds, the compiled code is that of the node's work, and no longer that of
- * its start. Dropping it at the first lull would double the cost of the next requests. Only a
- * tracker prefers the memory.
+ * `freeStartMemory` runs in the first quiet second, but not once the node has been busy for this
+ * many seconds. The compiled code is then that of the node's work, and dropping it would double the
+ * cost of the next requests. A node that serves BitTorrent needs the memory more, so it waits for a
+ * quiet second however long that takes.
  */
 const WARM_SECONDS = 5
 
@@ -56,9 +57,9 @@ function setFlags(hasSwarms: boolean): void {
 /** The size at which V8's young generation stops growing, counting both of its semi-spaces. */
 const YOUNG_BYTES = 16 * 1_024 * 1_024
 
-// The requests that wait for a tracker's batch survive collections, so V8 would grow the young
-// generation to 128 MB: more than a million peers take. Its size cannot be set once the process
-// runs, but its growth can be stopped.
+// Stops V8's young generation from growing beyond YOUNG_BYTES. The requests that wait for a
+// tracker's batch survive collections, so V8 would grow it to 128 MB, which is more memory than a
+// million peers take. Its size cannot be set once the process runs, but its growth can be stopped.
 function limitYoungGeneration(): void {
   let isLimited = false
   new PerformanceObserver(() => {

@@ -40,7 +40,10 @@ export interface NodeProcess extends CreateNodeOptions {
 /** What `halley serve` runs on the node. */
 export interface HostedApplication {
   readonly name: string
-  /** Absent if the application is meant for strangers, and gives them nothing to misuse. */
+  /**
+   * Describes the application's server, so that the node can refuse to expose it without
+   * protection. Absent if the application is meant for strangers, and gives them nothing to misuse.
+   */
   readonly server?: HostedServer
   begin(
     node: HalleyNode,
@@ -144,8 +147,8 @@ export async function runNode(
       await inTime(gateway.stop())
     }
   } finally {
-    // A node that leaves for good takes as long as its data needs, and gives up by itself when
-    // nothing moves.
+    // With --leave-on-stop there is no time limit. The node hands over its data, which takes as
+    // long as it needs, and gives up by itself when nothing moves.
     await (node.leaveOnStop
       ? running.stop()
       : inTime(running.stop(), STOP_MS + HANDOVER_AT_MOST_MS))
@@ -157,6 +160,7 @@ export async function runNode(
   )
 }
 
+/** Prints that the node is up, with its addresses, and with advice if it cannot serve yet. */
 function announce(
   node: HalleyNode,
   { url, adminUrl, pageUrl }: Gateway,
@@ -244,8 +248,9 @@ function faultText(fault: unknown): string {
   return `a fault of the program: ${text.replace(/\s*\n\s*/g, ' ')}`
 }
 
-// Newcomers often start a single node and put something, which fails with the default quorum. A
-// member of a cluster must keep its quorums.
+// Advice for a node that has no peers, and so cannot reach its quorums. Newcomers often start a
+// single node, and are told how to lower the quorums. A member of a cluster is not, because it must
+// keep them.
 function aloneAdvice(r: number, w: number, problems: readonly HealthProblem[]): string {
   const isFirst = problems.some(({ kind }) => kind === 'peers-unknown')
   const advice = isFirst
@@ -258,6 +263,10 @@ function trackerUrls(at: string): string {
   return `http://${at}/announce, udp://${at}, ws://${at}`
 }
 
+/**
+ * Waits until a part has stopped.
+ * @throws CliError STOP_SLOW after `limitMs`
+ */
 async function inTime(stopping: Promise<void> | undefined, limitMs = STOP_MS): Promise<void> {
   const slow = Promise.withResolvers<never>()
   const timer = globalThis.setTimeout(

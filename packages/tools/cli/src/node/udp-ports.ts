@@ -1,11 +1,12 @@
-// A node takes the UDP ports that have the numbers of its TCP ports, but can do without them.
-// BitTorrent cannot, and starts later.
+// Reserves the UDP ports of BitTorrent while the node starts (process.ts). The node tries to bind
+// the UDP ports that have the numbers of its TCP ports, and can do without them. BitTorrent starts
+// after the node, and needs its ports, so the node must not get them first.
 import { hostPortArgument } from '@halley/cli-kit'
 import { listenUdp } from 'halley/internal'
 
 /**
- * Runs `start` while the UDP addresses (HOST:PORT) are taken. If one cannot be taken, its user
- * reports that later.
+ * Binds the UDP addresses (HOST:PORT), runs `start`, and releases them. A failure to bind is
+ * ignored here, because BitTorrent reports it when it starts.
  */
 export async function reserving<T>(
   addresses: readonly string[],

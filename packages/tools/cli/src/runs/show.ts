@@ -92,7 +92,10 @@ export function showCounts({ runs, failedCleanups }: CountedRuns): string {
   return counts.join(', ') + showFailedCleanups(failedCleanups)
 }
 
-/** Follows the numbers of the states, which include these runs. */
+/**
+ * ` (2 cleanup-failed)`, or nothing. It follows the counts by state, which include these runs
+ * already.
+ */
 export function showFailedCleanups(count: number | undefined): string {
   return count ? ` (${grouped(count)} cleanup-failed)` : ''
 }

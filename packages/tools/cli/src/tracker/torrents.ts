@@ -31,19 +31,22 @@ export interface Torrents {
 export const TORRENTS =
   'hexadecimal info-hashes, magnet links, .torrent files, or folders of such files'
 
-/** A line names one torrent. */
+/** The longest line of a list. A line names only one torrent. */
 const LINE_BYTES = 1024 * 1024
-/** The hashes of ten million pieces fit. */
+/** The largest `.torrent` file. The hashes of ten million pieces fit. */
 const TORRENT_BYTES = 256 * 1024 * 1024
 
 const TORRENT_NAME = /\.torrent$/i
-/** A bencoded dictionary begins with the length of a key. No info-hash is so short. */
+/**
+ * Recognizes a `.torrent` file by its content: it begins with `d`, the length of a key, and a
+ * colon. No line with an info-hash begins like that.
+ */
 const TORRENT_START = /^d\d{1,3}:/
 const START_BYTES = 5
 
 /**
- * @param words the arguments, which cannot be lists
- * @param file that of `--file`
+ * @param words the command's arguments. A file among them may be a `.torrent` file, but not a list
+ * @param file the value of `--file`, which may also be a list
  * @throws CliError FILE_UNREADABLE, FILE_INVALID
  */
 export async function readTorrents(
@@ -53,7 +56,8 @@ export async function readTorrents(
   skipsInvalid = false
 ): Promise<Torrents> {
   const { HashList, infoHashesOf } = await import('@halley/bittorrent')
-  // Only the second one counts lines, for its messages.
+  // The lines of a list go to `listed`, and everything else to `named`. So the line numbers in the
+  // messages of `listed` are those of the file.
   const [named, listed] = [new HashList(), new HashList({ skipsInvalid })]
   const files: string[] = []
   const paths = new Map<string, string>()
@@ -112,8 +116,8 @@ export async function readTorrents(
 }
 
 /**
- * @returns whether the word names a torrent, and nothing else: in a file, a second hash would pass
- *   for a comment
+ * Adds the word if it is exactly one info-hash or magnet link, and returns whether it was. The
+ * list's own parser is more lenient: it would take a second hash for a comment.
  */
 function addWord(list: HashList, word: string): boolean {
   const before = list.bytes.length
@@ -121,7 +125,7 @@ function addWord(list: HashList, word: string): boolean {
   return list.bytes.length > before
 }
 
-/** Opening the file reports what is wrong with it. */
+/** Undefined after any failure, which is reported when the file is opened. */
 function statOf(path: string) {
   return stat(path).catch(() => undefined)
 }

@@ -68,7 +68,8 @@ async function printAllSwarms(options: NodeOptions, terminal: Terminal): Promise
   for await (const { swarms, partial } of pagesAt<SwarmsPage>(options, '/swarms?all=true')) {
     isPartial ||= partial === true
     if (swarms.length === 0) continue
-    // The heads give the columns of all pages the same widths.
+    // Each page is formatted with the headings, so that its columns get the same widths. Only the
+    // first page prints them.
     const lines = showSwarms(swarms).split('\n')
     const shown = options.json
       ? swarms.map((swarm) => JSON.stringify(swarm))
