@@ -27,8 +27,8 @@ const ROOT = fileURLToPath(new URL('../../../..', import.meta.url))
 const SOURCES = join(ROOT, 'packages/tools/console/src')
 
 /**
- * What the worker gets in place of modules of Node.js, and of the engine and the threads of the
- * sandbox.
+ * The shim in src/worker/node that the workers get in place of each module. The replaced modules
+ * are those of Node.js, and the sandbox's own for its engine, its threads and `crypto.subtle`.
  */
 const IN_BROWSER: Record<string, string> = {
   'node:buffer': 'others.ts',
@@ -46,8 +46,8 @@ const IN_BROWSER: Record<string, string> = {
 }
 
 /**
- * What packages/measuring/testing takes from the library. It stands in for both entries, the public
- * and the internal one.
+ * The code that replaces the library in the workers, for both its public and its internal entry. It
+ * exports only what packages/measuring/testing needs.
  */
 const OF_LIBRARY = `
   export { NodeClasses, objectOf, queriesOf, roomOf, workflowOf } from '@halley/classes'
@@ -142,7 +142,7 @@ function withoutLinks(markdown: string): string {
   return markdown.replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
 }
 
-/** The objects in JavaScript, with the first paragraph of their pages. */
+/** The examples whose object is in JavaScript, each with the first paragraph of its README. */
 async function readExamples() {
   const folder = join(ROOT, 'examples')
   const examples = []
@@ -175,7 +175,10 @@ async function readComet() {
   }))
 }
 
-/** Replaces a module that reads guest code from its folder by one that contains that code. */
+/**
+ * Replaces the module that reads guest code (the code that runs inside the sandbox) from its folder
+ * by one that contains that code.
+ */
 async function withGuestFiles({ path }: OnLoadArgs) {
   const files: Record<string, string> = {}
   for (const file of await readdir(dirname(path), { recursive: true }))
@@ -208,7 +211,7 @@ function inBrowser(bundler: PluginBuild): void {
     return file === undefined ? undefined : { path: join(SOURCES, 'worker/node', file) }
   })
   embedGuestCode(bundler)
-  // The console announces nothing, and topics would bring libp2p's cryptography.
+  // Topics are left out. The console does not use them, and they would bring libp2p's cryptography.
   bundler.onLoad({ filter: /[\\/]testing[\\/]src[\\/]topics\.ts$/ }, () => ({
     contents: 'export const testTopics = () => ({ end() {} })'
   }))

@@ -18,7 +18,7 @@ export interface Answer {
 export class ApiError extends Error {
   readonly code: string
   readonly details: Json
-  /** The node has answered the question, as with "not found". Otherwise asking again may help. */
+  /** True if the error is the node's answer, as "not found" is. False if asking again may help. */
   readonly isFinal: boolean
 
   constructor({ code, message, ...details }: Json, isFinal = true) {
@@ -92,8 +92,8 @@ export async function ask(
 }
 
 /**
- * A connection to a machine that has lost power never fails by itself, and the page would not ask
- * again.
+ * The timeout of a GET. Without one, a connection to a machine that has lost power would never
+ * fail, and the page would not ask again.
  */
 export const READ_TIMEOUT_MS = 120_000
 
@@ -171,7 +171,10 @@ const RIGHTS = ['none', 'monitor', 'read', 'write', 'operate']
 
 /** What the node lets this page do. */
 export interface Access {
-  /** Undefined if the node requires a token, and has got none that it knows. */
+  /**
+   * The token's right, one of RIGHTS. Undefined if the node requires a token, and the page has none
+   * that the node knows.
+   */
   readonly right: string | undefined
   /**
    * Whether this address serves only objects. The address of `--http-admin` then serves the rest.
@@ -196,8 +199,9 @@ export async function findAccess(): Promise<Access> {
   const { right } = refusal.details
   // A token that can only call classes may not even list them.
   if (!RIGHTS.includes(right)) return { right: 'none', isPublic: false }
-  // The node checks the right before the address, so only the status, which needs just `monitor`,
-  // shows whether the address is public.
+  // It remains to find out whether this address is public. The node checks a request's right before
+  // its address, so the listing was refused too early to tell. The status needs only `monitor`, and
+  // so gets as far as the check of the address.
   return { right, isPublic: (await refusalOf('/v1/status', 'ADMIN_ONLY')) !== undefined }
 }
 
@@ -212,6 +216,10 @@ function refusalOf(path: string, ...codes: readonly string[]): Promise<ApiError 
   )
 }
 
+/**
+ * Whether the page may use the routes that need this right. A public address serves none of those
+ * that need `monitor` or `operate`.
+ */
 export function may({ right = '', isPublic }: Access, needed: string): boolean {
   if (isPublic && (needed === 'monitor' || needed === 'operate')) return false
   return RIGHTS.indexOf(right) >= RIGHTS.indexOf(needed)

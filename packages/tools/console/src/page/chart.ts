@@ -1,6 +1,7 @@
 // Draws time series with uPlot, in the page's colours.
 import UPlot from 'uplot'
 
+/** The samples of each metric, by its name. The column `at` has their times, in milliseconds. */
 export type Columns = Readonly<Record<string, readonly (number | null)[]>>
 
 const HEIGHT = 150
@@ -9,7 +10,11 @@ const COLOURS = ['--accent', '--warn']
 /** Charts are redrawn when the colour scheme changes, because a canvas cannot use CSS variables. */
 const SCHEME = matchMedia('(prefers-color-scheme: dark)')
 
-/** @param lines the legend label of each metric */
+/**
+ * Draws a chart into the element `place`.
+ * @param lines the legend label of each metric
+ * @param show formats a value
+ */
 export function drawChart(
   place: HTMLElement,
   lines: Readonly<Record<string, string>>,

@@ -126,8 +126,8 @@ function WorkflowPage(props: Props) {
 const RECOUNT_MS = 3_000
 
 /**
- * Counting reads every instance. So it is repeated only during a sweep, when the class has changed,
- * or on request.
+ * The card with the number of instances at each version. Counting reads every instance, so it is
+ * repeated only during a sweep, when the class has changed, or on request.
  */
 function Rollout({ view }: { readonly view: ClassView }) {
   const { previous, error, reload } = useLoaded(

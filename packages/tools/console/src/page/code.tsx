@@ -110,7 +110,10 @@ interface Source {
 }
 
 interface Draft extends Source {
-  /** The draft as it was loaded or last deployed. What differs from that exists nowhere else. */
+  /**
+   * The key and the code as they were loaded or last deployed. If the draft differs from them, the
+   * user has edits that exist nowhere else.
+   */
   readonly saved: Source
   /** The initial trial object. It is replaced when other code is loaded. */
   readonly begin: TrialObject
@@ -128,18 +131,23 @@ function isEdited({ key, code, saved }: Draft): boolean {
   return code !== saved.code || bareKey(key) !== bareKey(saved.key)
 }
 
-/** The trial object after the events so far. Undefined means the initial data in its code. */
+/**
+ * The object on which the trials run, after the events so far. Both parts are JSON. If `state` is
+ * absent, the object has the initial state that its code declares.
+ */
 interface TrialObject {
   readonly state?: string
   readonly local?: string
 }
 
+/** @param chosen the key of the object whose code to load, or empty */
 export function Code({ access, chosen }: { readonly access: Access; readonly chosen: string }) {
   const [draft, change] = useDraft('code', draftOf(sourceOf(EXAMPLES[0]!)))
   const [error, setError] = useState<ApiError>()
   /** The result of loading the draft's code in the sandbox. */
   const [checked, setChecked] = useState<TrialAnswer>()
-  // The user may type while an object's code is being loaded.
+  // `replaceDraft` reads the draft through this reference, because the user may type while an
+  // object's code is being loaded.
   const latest = useRef(draft)
   latest.current = draft
   const replaceDraft = (next: Draft, name: ComponentChildren) => {

@@ -27,7 +27,8 @@ export function Submit(props: ButtonProps) {
 const DECISIVE = '[type="submit"], dialog .end > *'
 
 /**
- * Makes a double click count once. A node answers between its clicks, so disabling is not enough.
+ * Makes a double click count once, if either click hits a DECISIVE control. Disabling the control
+ * during the request is not enough, because a node may answer between the two clicks.
  */
 export function ignoreDoubleClicks(): void {
   let wasDecisive = false

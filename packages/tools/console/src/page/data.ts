@@ -26,6 +26,8 @@ export function withoutBookkeeping(state: unknown): unknown {
   if (!isPlainObject(state) || !BOOKKEEPING.some((name) => Object.hasOwn(state, name))) return state
   const entries = Object.entries(state).filter(([name]) => !BOOKKEEPING.includes(name))
   const plain = Object.fromEntries(entries)
+  // An object whose only property has a name such as `$bytes` would be read as a JSON form, so it
+  // is wrapped in `$object`.
   const looksLikeForm = entries.length === 1 && entries.every(([name]) => isFormName(name))
   return looksLikeForm ? { $object: plain } : plain
 }

@@ -44,7 +44,8 @@ function DeployDialog({
     return { before, state: (await post('?dryRun=true')).body.value }
   }, [])
   const deploy = async () => {
-    // The user has agreed to create an object, and not to replace the code of somebody else's.
+    // If the dialog has shown that the key is free, the request may only create. It must not
+    // replace the code of an object that somebody has put there since.
     await post('', plan?.before === undefined ? { 'if-none-match': '*' } : {})
     onDeployed()
     showDialog((close) => <Deployed name={name} onClose={close} />)

@@ -16,10 +16,14 @@ interface Shown {
 let lastId = 0
 let setShown: (change: (before: Shown | undefined) => Shown | undefined) => void = () => {}
 
-/** Opens a dialog, in place of any other. It keeps the properties with which it was created. */
+/**
+ * Opens a dialog, in place of any other. `create` is called once, so the dialog's props do not
+ * change while it is open.
+ */
 export function showDialog(create: (close: () => void) => ComponentChildren): void {
   const id = ++lastId
-  // A request may end after the user has left its dialog and opened another.
+  // This closes only its own dialog. A request may end after the user has left that dialog and
+  // opened another.
   const close = () => setShown((shown) => (shown?.id === id ? undefined : shown))
   setShown(() => ({ id, dialog: create(close) }))
 }
@@ -76,7 +80,8 @@ export function RequestButton({ label, ...request }: RequestProps & { readonly l
 }
 
 /**
- * A dialog that sends a request when the user confirms. Its named fields are a draft until then.
+ * A dialog that sends a request when the user confirms. Until the request succeeds, the texts of
+ * its named fields are kept as a draft (drafts.ts).
  */
 export function RequestDialog(props: RequestProps & { readonly onClose: () => void }) {
   const {

@@ -71,9 +71,10 @@ function keysOf(maps: readonly Map<string, unknown>[]): Set<string> {
 }
 
 /**
- * The items of each list, by index, without those that all lists have. So one inserted item does
- * not show as a change of all later items. If the shared items are not in the same order, the lists
- * are compared index by index.
+ * The items of each list that have to be compared, by index. Items that all lists have are left
+ * out, so one inserted item does not show as a change of all later ones: for [a, b] and [x, a, b],
+ * only x remains. If the shared items are in different orders, they remain too, and the lists are
+ * compared index by index.
  */
 function unshared(lists: readonly (readonly unknown[])[]): Map<number, unknown>[] {
   const texts = lists.map((list) => list.map(inline))

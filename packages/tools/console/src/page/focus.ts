@@ -2,7 +2,11 @@
 // drops the focus to the page's body. Here it goes to the nearest element around it that is still
 // shown, or from a dialog to the button that opened it.
 
-/** The focused element and its ancestors. Those in a dialog are followed by its opener's. */
+/**
+ * The candidates for the focus, the best first: the focused element and its ancestors. If the
+ * element is in a dialog, its ancestors within the dialog are followed by the button that opened
+ * the dialog, and that button's ancestors.
+ */
 let trail: readonly HTMLElement[] = []
 
 export function keepFocusWithin(root: HTMLElement): void {
@@ -16,7 +20,8 @@ export function keepFocusWithin(root: HTMLElement): void {
   addEventListener('pointerdown', () => {
     if (root.querySelector('dialog') === null) trail = []
   })
-  // On a narrow screen, a change of class hides the list of keys.
+  // Changes of `class` are observed too, because on a narrow screen such a change hides the list of
+  // keys.
   const changes = { subtree: true, childList: true, attributeFilter: ['class'] }
   new MutationObserver(restoreFocus).observe(root, changes)
 }
@@ -32,7 +37,8 @@ function isInDialog(element: HTMLElement): boolean {
 function restoreFocus(): void {
   const nearest = trail.find((element) => element.checkVisibility())
   if (nearest === undefined || nearest === trail[0]) return
-  // The user is after the chosen object, and not the long list of keys in front of it.
+  // If an object has been chosen, the focus goes to its page, and not to the long list of keys in
+  // front of it.
   const target = nearest.querySelector<HTMLElement>('.chosen > .detail') ?? nearest
   if (target.tabIndex < 0) {
     target.tabIndex = -1

@@ -5,8 +5,11 @@ import { type ApiError, type Json, read } from './api.ts'
 import { bareKey, isOrdered, keyIn } from './keys.ts'
 
 /**
- * `#objects/caf%C3%A9` → `['objects', 'café']`. `#objects.ordered/` is followed by an ordered key,
- * which is returned with its mark (keys.ts), and `#objects.class/` by a class.
+ * The route in the address's fragment. It is updated when the fragment changes.
+ *
+ *   #objects/caf%C3%A9      ['objects', 'café']
+ *   #objects.ordered/lock   ['objects', the key `lock` with the mark of an ordered key (keys.ts)]
+ *   #objects.class/seats    ['objects', '', 'seats']
  */
 export function useRoute(): readonly [section: string, key: string, className?: string] {
   const [hash, setHash] = useState(location.hash)
@@ -54,7 +57,7 @@ export interface Loaded<T> {
   /** What was loaded last, perhaps for other inputs. */
   readonly previous: T | undefined
   readonly error: ApiError | undefined
-  /** The value may be out of date, because its renewal has failed or is late. */
+  /** The value may be out of date, because its reload has failed or is late. */
   readonly isStale: boolean
   reload(): Promise<void>
 }
@@ -68,36 +71,40 @@ const PAUSE_FACTOR = 9
 /** The options of a load that takes much of a node's time. */
 export const COSTLY = { isCostly: true }
 
-/** The options of a load that the user's requests do not renew. */
+/** The options of a load that is not repeated after each request of the user. */
 export const FIXED = { isFixed: true }
 
 /**
- * Has the event `end` after each request of the user, which may have changed anything that is
- * shown.
+ * Emits the event `end` after each request of the user. Every load is then repeated, because the
+ * request may have changed anything that is shown.
  */
 const userRequests = new EventTarget()
 
 /**
- * A write is acknowledged before all copies have it, perhaps this node's. So the page loads again
- * after this time.
+ * After a request of the user, each load is repeated a second time after this delay. A write is
+ * acknowledged before all copies have it, so this node's copy may have been stale the first time.
  */
 const SETTLE_MS = 500
 
 /**
- * A load is late after this long. A costly one may also take twice the time of the one before it.
+ * A load counts as late after this long. A costly load may take twice as long as the previous one,
+ * if that is more.
  */
 const LATE_MS = 10_000
 
 /** How soon a load is repeated after a failure that may pass. */
 const RETRY_MS = 5_000
 
-/** When each stale value on the page was loaded. */
+/**
+ * When each stale value on the page was loaded. The key is any object that identifies one use of
+ * `useLoaded`.
+ */
 const staleValues = new Map<object, number>()
 let onStaleChange = (): void => {}
 
 /**
- * When the oldest stale value on the page was loaded. Undefined if all is current. For one
- * component only.
+ * When the oldest stale value on the page was loaded. Undefined if all values are current. Only one
+ * component may use this hook.
  */
 export function useStaleSince(): number | undefined {
   const [since, setSince] = useState<number>()
@@ -148,6 +155,8 @@ export function useLoaded<T>(
     } catch (error) {
       if (mine === latest.current)
         setState((before) => ({
+          // After a failure that may pass, the last value for the same inputs stays, and is shown
+          // as stale.
           ...(before.inputs === inputsKey && !(error as ApiError).isFinal ? before : {}),
           error: error as ApiError,
           inputs: inputsKey
@@ -216,7 +225,10 @@ export function useRead<T = Json>(
   return useLoaded(() => read<T>(path), [path], everyMs, options)
 }
 
-/** A request that the user sends, and the outcome of the last one. Its end renews the page. */
+/**
+ * A request that the user sends, and the outcome of the last one. When it ends, the page's data is
+ * loaded again.
+ */
 export function useRequest<Input, T>(request: (input: Input) => Promise<T>) {
   const [outcome, setOutcome] = useState<{ readonly result?: T; readonly error?: ApiError }>({})
   const [isSending, setSending] = useState(false)

@@ -25,8 +25,9 @@ export function Indexes(props: Props) {
   const [chosen, setChosen] = useState<string>()
   const { value, error } = useRead<{ indexes: Index[] }>(`/v1/indexes/${className}`, RELOAD_MS)
   const all = value?.indexes ?? []
-  // While a changed index is being built, its earlier definition serves the queries. `silent` lists
-  // the groups that this node cannot see.
+  // The indexes that can be queried. While a changed index is being built, it is listed twice, and
+  // its earlier definition serves the queries. `silent` lists the Raft groups that this node cannot
+  // see; an index that has any cannot be queried here.
   const serving = all.filter(({ state, silent }) => state !== 'building' && silent === undefined)
   const unseen = all[0]?.silent?.length
   const index = serving.find(({ name }) => name === chosen) ?? serving[0]

@@ -49,7 +49,8 @@ interface TracedLookup {
 
 export function Network({ access, chosen }: { readonly access: Access; readonly chosen: string }) {
   const seen = useLoaded(loadNodes, [access.right], REFRESH_MS)
-  // A report of the health is void as soon as a node has stopped or returned.
+  // The health is loaded again as soon as a node has stopped or returned, because the last report
+  // is then out of date.
   const down = seen.value?.members.filter(({ isUp }) => !isUp).map(({ id }) => id)
   const health = useLoaded(
     async () => down && read<HealthView>('/v1/health'),
@@ -149,7 +150,10 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
   )
 }
 
-/** Shows `name` until the user types, so a key that the page chooses later replaces no input. */
+/**
+ * The form in which the user enters a key. It shows `name` only until the user types, because the
+ * page may choose a key by itself later (`useChosenKey`), which must not replace the input.
+ */
 function KeyForm({ name, chosen }: { readonly name: string; readonly chosen: string }) {
   const [typed, setTyped] = useState<string>()
   useEffect(() => setTyped(undefined), [chosen])
@@ -222,10 +226,13 @@ async function loadNodes(): Promise<NetworkState> {
   }
 }
 
-/** The member with what the health says of it, so that the table agrees with the banner. */
+/**
+ * Adds to a member what the health report says about it, so that the table of nodes agrees with the
+ * banner.
+ */
 function withHealth(member: Member, health: Loaded<HealthView | undefined>): Member {
-  // A node whose disk hangs is taken for down whenever a write times out, but it is still
-  // connected.
+  // A member that counts as down but is still connected may only be sick: a node whose disk hangs
+  // is taken for down whenever a write times out.
   const ailment =
     member.isUp || member.connected ? ailmentOf(member.id, health.previous) : undefined
   if (ailment !== undefined) return { ...member, isUp: true, ailment }

@@ -51,15 +51,17 @@ export function ObjectView(props: {
   const { name, access } = props
   const { value, error, reload } = useLoaded(() => loadObject(name, access), [name, access.right])
   const isMissing = error?.code === 'NOT_FOUND'
-  // A watch would run the onGet that a missing object may get, and would miss the changes of an
-  // outbox.
+  // The page polls in three cases, and otherwise watches. An object with an onGet is polled,
+  // because a watch would run that handler. So is a missing object, which may be created with one.
+  // And an object with waiting sends is polled, because a watch misses the changes of its outbox.
   const isPolled =
     isMissing || (value && (value.handlers.includes('onGet') || value.inspection.outbox?.size > 0))
   useChanges(name, isPolled, reload)
   const shown = isMissing ? undefined : value
   const code = shown?.versions?.at(-1)?.code
   const version = STUB.exec(code ?? '')?.[1]
-  // Another object may have taken the key of an instance.
+  // The key may have the form of an instance's and yet hold another object: a plain value, or code
+  // that is not the stub of a class.
   const isOther =
     shown !== undefined && (code === undefined ? !shown.isActive : version === undefined)
   const instance = isOther ? undefined : props.instance
@@ -218,8 +220,8 @@ function Details({ name, access, shown: { inspection, isActive } }: ShownPart) {
 }
 
 /**
- * Loads the object again when it changes, by polling or by a watch. @param isPolled undefined until
- * the object is known; it then does neither
+ * Loads the object again when it changes, by polling or by a watch.
+ * @param isPolled undefined until the object has been loaded; the hook does nothing until then
  */
 function useChanges(
   name: string,
@@ -254,6 +256,7 @@ function useChanges(
   }, [name, isPolled, reload])
 }
 
+/** When each handler runs, for the sentence that introduces an active object. */
 const RUNS: Readonly<Record<string, string>> = {
   onPut: 'when the object is created',
   onUpdate: 'when a client updates it',

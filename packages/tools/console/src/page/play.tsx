@@ -82,7 +82,10 @@ export function Play() {
   const [restores, setRestores] = useState(0)
   const workerClient = useRef<WorkerClient<Step, PlayAnswer>>(undefined)
 
-  /** Resolves to false if no further step makes sense. */
+  /**
+   * Has the worker take one step, and shows the result. Resolves to false if no further step makes
+   * sense.
+   */
   const take = useCallback(async (step: Step): Promise<boolean> => {
     const answer = await workerClient.current?.ask({ ...step, ...acting() }, ({ world }) =>
       setWorld(world)
@@ -289,7 +292,8 @@ function NodeCard(props: {
   const outcome = useRef<HTMLDivElement>(null)
   const isAnswered = answer?.error !== undefined || answer?.result !== undefined
   useEffect(() => {
-    // The story moves from node to node, and must not take the page along.
+    // The answer is scrolled into view only if the focus is in this card. So the page does not jump
+    // while “Show me” moves from node to node.
     if (outcome.current?.parentElement?.contains(document.activeElement))
       outcome.current.scrollIntoView({ block: 'nearest' })
   }, [answer])

@@ -17,7 +17,7 @@ export function problemsOf(health: HealthView): Problems {
   const trouble =
     failing.length === 0 ? degraded : [`requests fail: ${failing.join('; ')}`, ...degraded]
   const isWorking = trouble.length === 0
-  // Good news is the headline only if there is no other.
+  // The headline says that all is well only if there is no trouble and no warning.
   const [headline = '', ...others] = isWorking
     ? [...warnings, 'all copies are where they belong']
     : [...trouble, ...warnings]

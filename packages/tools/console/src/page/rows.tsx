@@ -25,7 +25,8 @@ export function Rows({ name, revision }: { readonly name: string; readonly revis
     () => read(objectPath(name, `/rows?${query}`)),
     [name, String(query), revision]
   )
-  // Until the next page has loaded, `page` is the one before.
+  // Until the requested page has loaded, `page` is still the previous one. Its cursor has just been
+  // used, so it is not offered again.
   const next = page?.next === after ? undefined : page?.next
   const narrow = (prefix: string) => setQuery({ prefix, cursors: [] })
   return (

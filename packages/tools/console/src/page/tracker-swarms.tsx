@@ -47,7 +47,8 @@ export function Swarms() {
   const { value, error } = useLoaded(
     () => (isAll ? readPage(after) : read<SwarmsPage>('/v1/tracker/swarms')),
     [isAll, after],
-    // A page of all swarms may take a pass over the whole network.
+    // The list of all swarms is not polled, because one page of it may take a pass over the whole
+    // network.
     isAll ? undefined : REFRESH_MS,
     COSTLY
   )
@@ -91,7 +92,9 @@ export function Swarms() {
   )
 }
 
-/** The node may send empty pages before the next swarm. */
+/**
+ * The next page of all swarms that has some. The node may send empty pages before the next swarm.
+ */
 async function readPage(after: string | undefined): Promise<SwarmsPage> {
   const page = await read<SwarmsPage>(`/v1/tracker/swarms?all=true&${pageQuery(after)}`)
   if (page.swarms.length > 0 || page.next === undefined) return page

@@ -129,7 +129,10 @@ function Announcements() {
   )
 }
 
-/** Without the last interval, which has not ended. */
+/**
+ * The columns of the chart: announcements per second, of all protocols and of the chosen series.
+ * The last interval is left out, because it has not ended.
+ */
 function ratesOf({ at, intervalMs, protocols }: History, chosen: readonly number[]): Columns {
   const ends = at.slice(1)
   const rateOf = (lists: readonly (readonly number[])[]) =>

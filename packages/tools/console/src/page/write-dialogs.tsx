@@ -42,7 +42,8 @@ function PutDialog({
   const draftName = JSON.stringify(['put', name, isMerge && start])
   const [isResumed] = useState(() => readDraft(draftName) !== undefined)
   const [initial] = useState(() => (replaced === undefined ? '' : jsonText(versions[start]?.value)))
-  // The draft keeps the context of the value from which it began, so it overwrites no later one.
+  // The draft keeps the context of the value from which it began. So a put of the draft fails if
+  // the value has changed since, instead of overwriting it.
   const [draft, change] = useDraft(draftName, {
     key: '',
     isOrdered: false,
@@ -54,6 +55,8 @@ function PutDialog({
   const [found, setFound] = useState<{ key: string; object: ObjectState | undefined }>()
   const obstacle = found?.key === key ? found : undefined
   const put = async () => {
+    // After a failed condition, the user has seen what the key holds now, and this put replaces
+    // that. An object with code is never replaced, so the old context stays.
     const context =
       obstacle === undefined || obstacle.object?.isActive ? draft.context : obstacle.object?.context
     await putValue(key, draft.text, context).catch(async (error: ApiError) => {
@@ -128,7 +131,10 @@ async function putValue(key: string, text: string, context: string | undefined):
   })
 }
 
-/** What the user can do after a put has found this under its key. */
+/**
+ * The button's label and the advice after a put has failed its condition.
+ * @param object what the key holds now; undefined if nothing
+ */
 function wayAround(object: ObjectState | undefined): { verb?: string; advice?: string } {
   if (object === undefined)
     return {

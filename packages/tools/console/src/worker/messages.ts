@@ -67,7 +67,10 @@ export interface World {
     /** On the smaller side of the split network. */
     readonly isCutOff: boolean
     readonly versions: readonly { readonly version: string; readonly state: unknown }[]
-    /** It has logged a change that no majority has. `versions` is its copy without that. */
+    /**
+     * The node is a leader, and has logged a change that no majority has. `versions` is then its
+     * copy without that change.
+     */
     readonly hasUncommitted: boolean
   }[]
 }

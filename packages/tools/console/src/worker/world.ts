@@ -33,8 +33,9 @@ let isOrdered = false
 type Copy = World['nodes'][number]['versions']
 
 /**
- * A leader runs a request before it is committed. If the request then fails, its copy is ahead of
- * what clients can read.
+ * The nodes whose stored copy has an uncommitted change. A leader runs a request before it is
+ * committed, so after a failed request its copy is ahead of what clients can read. `committed` is
+ * the copy before the request, and `logged` the JSON of the copy after it.
  */
 const uncommitted = new Map<string, { readonly committed: Copy; readonly logged: string }>()
 
@@ -163,7 +164,8 @@ function snapshot(): World {
   if (network === undefined) return { ms: 0, isSplit, isOrdered, nodes: [] }
   const copies = storedCopies()
   for (const [id, { logged }] of uncommitted) {
-    // The change was discarded if the node has lost it, and committed if another has applied it.
+    // The change stays uncommitted only while this node alone has it. If the node has lost it, it
+    // was discarded. If another node has it, it was committed.
     const holders = [...copies.keys()].filter((node) => JSON.stringify(copies.get(node)) === logged)
     if (holders.join() !== id) uncommitted.delete(id)
   }
