@@ -124,11 +124,15 @@ export interface BackgroundInit extends Parts {
   readonly isVolatile?: boolean | undefined
   /** Reads and writes of requests in flight. */
   readonly inFlight: () => number
+  /** The time that peers confirm, and by how much it has jumped (ending/cautious-clock.ts). */
   readonly confirmedTime: () => Millis | undefined
   readonly leaptMs: () => Millis
 }
 
-/** A node serves requests if one has begun within this time, here or at a node that needs it. */
+/**
+ * A node counts as serving requests for this long after one has begun, here or at a node that needs
+ * this one. Background work yields during that time.
+ */
 const SERVING_MS = 1_000
 
 export class Background {
@@ -154,7 +158,7 @@ export class Background {
   readonly #quarantine: Quarantine
   readonly #failureDetector: FailureDetector
   #ranges: Ranges | undefined
-  /** Whether the ranges skip a home because it is down. */
+  /** Whether the ranges skip a home because it is down, so that this node may be its stand-in. */
   #isStandingIn = false
   /** This node is leaving (`vacate`). Like a visiting node, it then counts as closed. */
   #isVacating = false
@@ -215,7 +219,7 @@ export class Background {
         if (options.isOpenNetwork) this.#failureDetector.rangesChanged([ranges, all], now)
       },
       (up, settledAt) => {
-        // First, because `outages` stores the uptime record.
+        // The tenures are updated first, because `outages` then stores them with the uptime record.
         init.tenures.setUp(up)
         this.outages.update(up, settledAt)
       }
@@ -307,7 +311,7 @@ export class Background {
       ...parts,
       mayHaveMissed,
       // An old copy may belong to an object whose tombstone is purged, so the homes are asked
-      // before they get it. That is needless if a tombstone would still exist, and proves nothing
+      // before they get it. Asking is needless if a tombstone would still exist, and proves nothing
       // if no other node ever had the version.
       isOld: (record) =>
         this.#isOld(record) &&

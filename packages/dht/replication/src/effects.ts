@@ -29,7 +29,10 @@ import type { Copy, Store } from './replica/copy.ts'
 export type ReplicationEffect =
   // ── for the network ──
   | { readonly type: 'message.send'; readonly to: NodeId; readonly message: Message }
-  /** Who is responsible for the key? Answered by `located`. */
+  /**
+   * Who is responsible for the key? With `isFull`, the overlay has to ask other nodes. Answered by
+   * `located`.
+   */
   | { readonly type: 'locate'; readonly key: Key; readonly isFull?: true }
 
   // ── for the disk ──
@@ -181,7 +184,7 @@ export interface UptimeRecord {
   readonly arrivals?: Arrivals | undefined
   /** When the node was out of touch with each of the nodes near it. */
   readonly contacts?: StoredContacts | undefined
-  /** The leaps of its clock that may be mistakes. */
+  /** The forward jumps of its clock that may be mistakes (ending/cautious-clock.ts). */
   readonly clock?: StoredClock | undefined
 }
 

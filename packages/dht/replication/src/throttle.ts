@@ -40,8 +40,8 @@ export interface ThrottleInit {
 export const WINDOW_PER_PIECE = { copies: 96, bytes: 128 * 1024 }
 
 /**
- * The same while the node serves requests, which share links and commits with the copies and cannot
- * overtake them there. By default 256 copies in 128 KiB.
+ * The lower limits while the node serves requests. Those share links and commits with the copies,
+ * and cannot overtake them there. By default 256 copies in 128 KiB.
  */
 const WINDOW_BESIDE_REQUESTS = { copies: 16, bytes: 8 * 1024 }
 
@@ -49,9 +49,9 @@ const WINDOW_BESIDE_REQUESTS = { copies: 16, bytes: 8 * 1024 }
 const LONGEST_PAUSE_MS = 1_000
 
 /**
- * Idle time counts towards later pauses up to this, so small jobs never wait. A slow node must be
- * able to answer a caller's window on this credit. Otherwise it would pause as well, the caller
- * would count that as work, and the two shares would multiply.
+ * Idle time is credited against later pauses, up to this limit, so small jobs never wait. A slow
+ * node must be able to answer a caller's window on this credit. Otherwise it would pause as well,
+ * the caller would count that as work, and the two shares would multiply.
  */
 const CREDIT_MS = 300
 
@@ -72,7 +72,7 @@ export class Throttle {
   readonly #init: ThrottleInit
   /** When work last began or ended. */
   #changedAt: Millis = 0
-  /** When the work so far has had its pause. */
+  /** When the pause that is owed for the work so far ends. */
   #resumeAt = Number.NEGATIVE_INFINITY
   #running = 0
   readonly #inWindow = { copies: 0, bytes: 0 }

@@ -31,8 +31,8 @@
 // Full nodes (`#widenIfFull`). A home without free storage still answers reads, but its copy may be
 // stale, because fallbacks take its writes. Its answer is merged, but does not count towards R. If
 // fewer than R other homes remain, the read asks the whole list, waits for all, and counts every
-// answer. A strict read asks the same nodes, although it counts only homes: a full home also
-// refuses the copies of former homes.
+// answer. A strict read (the option `strict`) counts only homes, but asks the same nodes: a full
+// home also refuses the copies of former homes, which may thus have the only ones.
 //
 // The object's own N and R (`#followOwnQuorum`). An object may choose its quorum, and stores that
 // choice in its record. So the read starts with the default quorum, and switches when an answer

@@ -4,8 +4,8 @@ import { LruMap, type Millis } from '@halley/basics'
 import type { NodeId } from '@halley/model'
 
 /**
- * Answers that the percentile is computed from: those of the last minute on an idle node, of the
- * last moment on a busy one.
+ * The percentile is computed from this many recent answers. They cover about a minute on an idle
+ * node, and only a moment on a busy one.
  */
 const RECENT_ANSWERS = 64
 
@@ -25,8 +25,8 @@ const REQUESTS_PER_HEDGE = 20
 const HEDGE_BURST = 10
 
 /**
- * At the percentile itself, ordinary answers would use up all hedges, and leave none for a node
- * that is really slow.
+ * An answer is late after this multiple of the 95th percentile. At the percentile itself, ordinary
+ * answers would use up all hedges, and leave none for a node that is really slow.
  */
 const LATE_FACTOR = 2
 

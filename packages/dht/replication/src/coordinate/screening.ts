@@ -46,7 +46,7 @@ export class Screening {
     if (answer.isFull) this.#absent.push(answer.node)
   }
 
-  /** The reader is full itself. */
+  /** The reading node itself refuses copies for lack of room, so another node stands in for it. */
   readerIsFull(reader: NodeId): void {
     this.#absent.push(reader)
   }
@@ -59,9 +59,11 @@ export class Screening {
   }
 
   /**
-   * The next answer that need not wait, and whether it counts.
+   * Removes and returns the next answer that need not wait for nearer nodes, and says whether it
+   * may be merged (`counts`). Undefined if there is none.
    *
-   * @param known all that counts so far
+   * @param n the number of the key's replicas
+   * @param known the merge of all answers that count so far
    */
   release(
     n: number,

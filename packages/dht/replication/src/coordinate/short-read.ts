@@ -1,5 +1,9 @@
-// The questions and answers of one short read (short-reads.ts). If the read turns out to be
-// unusual, a quorum read takes them over, so that no home is asked twice for the same thing.
+// The state of one short read (short-reads.ts): the question to each home, and its answer. A short
+// read asks R homes, and ends if they agree. Otherwise it is "unusual", and a quorum read
+// (reads.ts) takes its questions over, so that no home is asked twice for the same thing.
+//
+// A home answers with its copy or, if the question `isBrief`, with its history: the versions
+// without their values.
 
 import type { Millis } from '@halley/basics'
 import {
@@ -73,7 +77,8 @@ export class Question implements RemoteReader {
   }
 
   #answered(answer: Answer): void {
-    // Read first, because `onAnswer` may hand this question over, which passes the answer on.
+    // `heir` is read before `onAnswer` runs. That callback may hand this question over, which
+    // passes the answer on already, and it must not be passed twice.
     const { heir } = this
     this.answer = answer
     this.#onAnswer(this)
@@ -92,7 +97,7 @@ export class ShortRead {
     this.homes = homes
   }
 
-  /** Whether further answers cannot make the read usual. */
+  /** Whether the short read is over: all homes have answered, or one has failed or is late. */
   get isDecided(): boolean {
     const { questions } = this
     if (this.isHedged || questions.every(({ answer }) => answer !== undefined)) return true
@@ -144,6 +149,10 @@ export class ShortRead {
     return true
   }
 
+  /**
+   * Turns a history into a copy, if the first home's copy has all its versions. Undefined
+   * otherwise.
+   */
   #asCopy(answer: Answer | undefined): Answer | undefined {
     if (answer?.is !== 'history') return answer
     const { copy } = this

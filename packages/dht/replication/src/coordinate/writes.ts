@@ -41,7 +41,7 @@ interface Write {
   readonly until: Millis
   readonly list: PreferenceList
   readonly quorumWrite: QuorumWrite
-  /** With the new versions. */
+  /** The object's record, including the new versions. */
   record: ObjectRecord
   readonly dots: readonly Dot[]
   /**
@@ -107,6 +107,7 @@ export class Writes {
     this.lateCopies.tick(now)
   }
 
+  /** Begins the write with this node's own copy, which gives the new versions their dots. */
   #storeHere(turn: number, commit: Commit, until: Millis, list: PreferenceList): void {
     const { handoff, replica, counts, emit } = this.#init
     const { key, base, edits, firstDot, local, quorum, visitor } = commit

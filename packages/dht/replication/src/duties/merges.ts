@@ -63,7 +63,7 @@ interface Pending {
   nonHomeChecks: number
   /** Merges in a row that could not read or write the object. */
   failures: number
-  /** Further versions came while it was merging. */
+  /** Further versions arrived during the merge, so the key is checked again afterwards. */
   hasMore: boolean
   cancel: Cancel
 }
@@ -76,8 +76,8 @@ export class Merges {
   readonly #dueRetries = new Set<Pending>()
   readonly #retrying = new Set<Pending>()
   /**
-   * The keys that are not in progress, and whose last merge failed or which have other homes. The
-   * oldest come first.
+   * The waiting keys that cannot be merged now: their last merge failed, or this node is not their
+   * home. When memory is full, the oldest of them is evicted.
    */
   readonly #stuck = new Set<Pending>()
 

@@ -14,7 +14,10 @@ import { MAX_KEYS, type StuckCount, type StuckObjects } from './stuck.ts'
 /** The code of a notice. Its message is the kind. */
 const NOTICE = 'STUCK'
 
-/** Three for each of the 64 nodes that a count asks at most. */
+/**
+ * How many notices are remembered: one of each of the three kinds, for the 64 nodes that a count
+ * asks at most.
+ */
 const NOTICES = 192
 
 export interface StuckAtNode extends StuckCount {

@@ -1,5 +1,6 @@
-// Notices the objects that are stuck (model/src/requests/stuck.ts), for their logs, for inspections
-// and for the node's health. Each replica (home) judges its own copy:
+// Notices the objects that are stuck: their siblings stay unmerged, or their merges or ticks keep
+// failing (model/src/requests/stuck.ts). They are reported in their logs, in inspections and in the
+// node's health. Each replica (home) judges its own copy:
 //
 //   suspected   a copy has siblings that nothing merges, or a merge or a tick has failed
 //   reported    a minute later, that is still so
@@ -8,9 +9,9 @@
 // A failure of onMerge itself is reported at once, because the same versions would fail again.
 //
 // Nothing is stored but a mark in the index, by which a restart finds siblings again. Merges and
-// timers are tried again after a restart anyway. Memory is bounded by MAX_KEYS. An object that
-// finds no room is suspected again when its copy is next written or read from the disk, or its
-// event fails.
+// timers are tried again after a restart anyway. Memory is bounded by MAX_KEYS. An object that is
+// dropped for that limit is suspected again when its copy is next written or read from the disk, or
+// its event fails.
 
 import {
   type Cancel,
@@ -52,7 +53,7 @@ const AFTER_START_MS = 20_000
 /** For each kind, the most keys that are suspected, and the most that are reported. */
 export const MAX_KEYS = 1_000
 
-/** Lines for the logs of all objects. More would push the objects' own lines out. */
+/** The rate limit on log lines, over all objects. More would push the objects' own lines out. */
 const LINES = { size: MAX_KEYS, gain: 10, everyMs: 60_000 }
 
 /** How many objects of one kind a node reports, and some of their keys. */
@@ -180,8 +181,8 @@ export class StuckObjects {
   }
 
   /**
-   * Siblings that this node has yet to report, or has no room for, have lasted if the last of them
-   * was written long ago.
+   * Reports siblings without a case, which this node has yet to open or has no room for. They count
+   * as stuck if the last of them was written at least LASTING_MS ago.
    */
   #oldSiblings(record: ObjectRecord): Stuck[] {
     const now = this.#init.wall()
@@ -255,7 +256,10 @@ export class StuckObjects {
     })
   }
 
-  /** Yields no copy if the read fails, or if this node is no home, whose copy may be outdated. */
+  /**
+   * `done` gets no record if the read fails, or if this node is no home, because its copy may then
+   * be outdated.
+   */
   #readHomeCopy(key: Key, done: (record: ObjectRecord | undefined) => void): void {
     this.#init.replica.read(key, {
       refused: () => done(undefined),
@@ -267,7 +271,9 @@ export class StuckObjects {
     })
   }
 
-  /** For a case that has lasted long enough to be reported. */
+  /**
+   * Reports a case that has lasted long enough, or closes it if the record shows that it is over.
+   */
   #reportOrClose(known: Case, record: ObjectRecord): void {
     const now = this.#init.wall()
     const code = codeIfStillStuck(known, record, now)
@@ -327,8 +333,9 @@ function codeIfStillStuck(known: Case, record: ObjectRecord, now: Millis): strin
 }
 
 /**
- * An object may have timers that run at its primary, and others that run at each replica. A tick of
- * one sort says nothing about the other.
+ * Whether the event is of the sort that the case is about. An object may have timers that run at
+ * its primary, and others that run at each replica. A tick of one sort says nothing about the
+ * other.
  */
 function isAbout(known: Case, event: MergeOrTick): boolean {
   return known.on === event.on

@@ -4,11 +4,12 @@
 import type { Millis } from '@halley/basics'
 import type { TimerEntry } from '@halley/model'
 
-/** From leaving a timer on the disk until the next review. */
+/** The next review begins this long after a timer that could not run was left on the disk. */
 const REVIEW_MS = 60_000
 
 /**
- * The same, once an overdue tick has succeeded. What held it up may have held up the others, too.
+ * Once an overdue tick has succeeded, the next review begins within this time. Whatever held that
+ * tick up may have held up the others too.
  */
 const SOON_MS = 2_000
 

@@ -18,12 +18,12 @@
 // Paging. The upcoming timers up to a point in time, the horizon, are in memory. Later ones are
 // read a page at a time. If too many are stored before the horizon, it moves nearer.
 //
-// The backlog. Timers that cannot run must hold up no others, so they count neither against the
-// pages nor against all the slots. The latest MAX_RETRIES that have failed are retried from memory.
-// The others are left on the disk, where a review finds them again (timer-review.ts). So are the
-// timers of objects that this node is not a home of, because it may become one. The review also
-// takes over if more than a page of timers is overdue at the start, because those may be the ones
-// that could not run before.
+// The backlog. Timers that cannot run must hold up no others, so they do not count against the
+// pages, and may take only a part of the slots (`timersAtOnce`). The latest MAX_RETRIES that have
+// failed are retried from memory. The others are left on the disk, where a review finds them again
+// (timer-review.ts). The timers of objects that this node is not a home of are left there too,
+// because it may become one. The review also takes over if more than a page of timers is overdue at
+// the start, because those may be the ones that could not run before.
 //
 // Invariants:
 // 1. An object has at most one alarm, which stands for its next timer. So this node never runs two
@@ -330,7 +330,11 @@ export class Timers {
     this.#release(alarm)
   }
 
-  /** A timer's first failure displaces the oldest retry, because it is the likelier to pass. */
+  /**
+   * Schedules a retry with backoff. If MAX_RETRIES are waiting, a timer that has failed for the
+   * first time displaces the oldest retry, because it is more likely to succeed. Any other timer is
+   * left to the review.
+   */
   #retry(alarm: Alarm): void {
     const isFull = alarm.kind !== 'retry' && this.#failing.size >= MAX_RETRIES
     if (isFull) {

@@ -1,6 +1,7 @@
-// Lets all homes of some keys take a step of endings.ts together. Their hash trees then differ for
-// no longer than after a write, so neither anti-entropy nor the count of copies notices. Whichever
-// home finds a step due first proposes it, for many keys at once:
+// Lets all homes (replicas) of some keys end their copies together. There are two such steps
+// (endings.ts): an expired value shrinks to a tombstone, or an old tombstone is purged. The homes'
+// hash trees then differ for no longer than after a write, so neither anti-entropy nor the count of
+// copies notices. Whichever home finds a step due first proposes it, for many keys at once:
 //
 //   1. It asks the other homes. A home agrees if it has no copy, or has the same one and finds the
 //      step due too. For a purge, all homes must be up. For shrinking, a stand-in takes the place
@@ -113,8 +114,9 @@ export class Agreement {
     collectAll(questions, ask, () => done(proposals.filter((proposal) => !refused.has(proposal))))
   }
 
-  // A node that has become a home meanwhile has not agreed. After a long lookup, this process may
-  // have been paused, and the list may be out of date.
+  // Keeps the proposals whose homes are still the same, because a node that has become a home
+  // meanwhile has not agreed. Keeps none if the lookups took long: this process may have been
+  // paused, so the lists may be out of date.
   #withSameHomes(motion: Motion, agreed: Proposal[], done: (confirmed: Proposal[]) => void): void {
     const { self, preferences, options, now } = this.#init
     const askedAt = now()

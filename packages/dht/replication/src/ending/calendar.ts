@@ -1,5 +1,5 @@
-// Knows where in the index there are copies to shrink or to purge, so that a sweep reads only those
-// parts, and none if nothing is due.
+// Knows where in the index there are expired values to shrink or tombstones to purge (endings.ts),
+// so that a sweep (sweep.ts) reads only those parts, and none if nothing is due.
 //
 // The key space is divided into 65,536 cells. For each cell the calendar has the earliest time at
 // which one of its copies is due. That takes at most 3 MB, however many keys there are. A copy that

@@ -1,10 +1,12 @@
-// The time by which expired data is destroyed. A clock that is ahead by mistake must not destroy
-// values that are alive.
+// The clock by which endings.ts destroys expired data. A wall clock that is ahead by mistake must
+// not destroy values that are alive. So this file tracks "leaps": forward jumps of a clock that the
+// monotonic clock does not explain.
 //
-// If the node has peers, it goes by the time that they confirm. Without peers, it cannot tell a
-// wrong clock from a restart or a sleep. So such a leap of its clock does not count, until a peer
-// confirms it or the grace time has passed. A leap that it sees the peers make too may come from a
-// common source, such as their host. That one does not count for the grace time either.
+// - If the node has peers, it uses the time that they confirm.
+// - Without peers, it cannot tell a wrong clock from a restart or a sleep. So it subtracts each
+//   leap of its clock, until a peer confirms the time or the grace time has passed.
+// - A leap that the peers make too may come from a common source, such as their host. It is
+//   subtracted as well, until the grace time has passed.
 
 import type { Millis } from '@halley/basics'
 import { CLOCK_SKEW_MS } from '@halley/model'
@@ -22,7 +24,7 @@ export interface StoredClock {
   readonly checkedAt: Millis
   /** The oldest first. */
   readonly leaps: readonly Leap[]
-  /** Those that the peers have made too. */
+  /** The leaps that the peers have made too. */
   readonly shared?: readonly Leap[]
 }
 
@@ -82,8 +84,8 @@ export class CautiousClock {
   }
 
   /**
-   * Whether `toStore` should be called, because the next start would forget a leap, or take the
-   * time since the last call for one.
+   * Whether `toStore` should be called. Otherwise the next start would forget a shared leap, or
+   * mistake the time since the last call for a leap.
    */
   get isStoreDue(): boolean {
     const { confirmedTime, now } = this.#init

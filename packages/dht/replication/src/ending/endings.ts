@@ -6,8 +6,9 @@
 //                                                         (replica/grace.ts)
 //
 // Most values shrink at each node by itself, because that changes no digest. A purge needs the
-// agreement of all homes, or one that has missed the deletion would bring the object back. So does
-// a version that a concurrent renewal could revive (model/src/record/expiry.ts).
+// agreement of all homes, because a home that has missed the deletion would bring the object back.
+// Shrinking needs it only for a version that a concurrent renewal could revive
+// (model/src/record/expiry.ts).
 
 import type { Millis } from '@halley/basics'
 import {
@@ -117,11 +118,12 @@ export class Endings {
     const delayMs = shrinkDelayMs(options.graceMs)
     const expiredBy = this.#certainTime(record) + skewMs - delayMs
     if (expiry > expiredBy) return undefined
-    // Any node that had a copy may hold a renewal, and needs a while after its return to hand that
-    // over.
+    // `since` is defined if a renewal could revive a version. Any node that had a copy since then
+    // may hold such a renewal. So the version stays whole while one of those nodes is away, and for
+    // a while after its return, until it has handed the renewal over.
     const since = revivableSince(record, expiredBy)
-    // A home that is younger than the object may never have met that node, so it leaves the
-    // proposal to an older one.
+    // A home that is younger than the object may never have met such a node, so it leaves the
+    // proposal to an older home.
     const isWitness = (one: Sibling): boolean =>
       contacts.knowsLossesSince(creationTimeOf(one) ?? one.writtenAt)
     if (since !== undefined && !isProposed && !record.siblings.every(isWitness)) return undefined
@@ -132,8 +134,8 @@ export class Endings {
   }
 
   /**
-   * A node that shares no keys with this one any more may be back without this one ever hearing
-   * from it. The answer to an empty comparison tells.
+   * Probes the nodes that are down, with an empty comparison. A node that no longer shares any keys
+   * with this one could otherwise be back without this node ever hearing from it.
    */
   #probeLostNodes(since: Millis): void {
     const { contacts, options, n, now } = this.#init
@@ -155,8 +157,9 @@ export class Endings {
   }
 
   /**
-   * A node that is all by itself measures a lifetime from its write. One that has lost its peers
-   * may have written a time that their clocks have set.
+   * The time that has certainly been reached, for judging this record (cautious-clock.ts). A node
+   * that has no contacts subtracts only the leaps of its clock since the write. A node with
+   * contacts subtracts all, because the record's times may come from its peers' clocks.
    */
   #certainTime({ siblings }: ObjectRecord): Millis {
     const { clock, contacts } = this.#init

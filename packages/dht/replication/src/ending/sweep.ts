@@ -44,6 +44,7 @@ export class Sweep {
   /** The homes that have not answered in this sweep. */
   readonly #silent = new Set<NodeId>()
   #isWorking = false
+  /** The next sweep is due while this one is unfinished. This one then ignores the throttle. */
   #isLate = false
 
   constructor(init: SweepInit) {
@@ -51,8 +52,9 @@ export class Sweep {
   }
 
   /**
-   * A new home accepts no tombstones that may be purged, and would seem to lack them until they
-   * are.
+   * The homes have changed, so the next sweep is brought forward. A new home accepts no tombstones
+   * that are old enough to be purged, and would seem to lack them until the other homes have purged
+   * theirs.
    */
   rangesChanged(): void {
     const { now, options, prng } = this.#init

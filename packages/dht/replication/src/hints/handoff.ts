@@ -131,7 +131,10 @@ export class Handoff {
     this.#scheduleRetry(home)
   }
 
-  /** Sends the home what is kept for it, a few copies at a time. */
+  /**
+   * Sends the home what is kept for it, a few copies at a time.
+   * @param withRefused whether copies that it has refused before are sent too
+   */
   homeIsUp(home: NodeId, withRefused = true): void {
     for (const delivery of this.hints.deliver(home, withRefused))
       this.#waiting.push(() =>
@@ -159,9 +162,9 @@ export class Handoff {
   }
 
   /**
-   * Whether the kept copy has to be compared with those of all homes: since this was last asked, a
-   * home has refused to take it from this node (../replica/senders.ts), or it was found to have
-   * waited for half the grace time.
+   * Whether the kept copy has to be compared with those of all homes. That is so if a home has
+   * refused to take it from this node (../replica/senders.ts), or if it has waited for half the
+   * grace time. The call resets the flag.
    */
   needsCheck(key: Key): boolean {
     return this.#toCheck.take(key) === true
@@ -183,6 +186,7 @@ export class Handoff {
   }
 
   /**
+   * The hints as operators see them.
    * @param isDown given by the caller, because `HandoffInit.isDown` would report each home that is
    *   down as missed
    */
@@ -218,7 +222,8 @@ export class Handoff {
   }
 
   /**
-   * While the home is down, copies of keys that it is no longer a home of go to the current homes.
+   * Starts the next deliveries for the home. While the home is down, copies of keys that it is no
+   * longer a home of go to the current homes.
    */
   #sendNext(home: NodeId, withRefused = true): void {
     if (!this.#init.isDown(home)) return this.homeIsUp(home, withRefused)

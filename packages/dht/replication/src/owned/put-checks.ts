@@ -56,7 +56,7 @@ export function refusalOfPut(
   const standing = (entry: SignedEntry, seq = entry.seq) =>
     standingOf(signedKey(key), rules, { ...entry, seq })
   // An author whose clock is behind has to sign again, or the entry would count as one from before
-  // its present rights.
+  // the rules gave that author its present rights.
   if (put.some((entry) => standing(entry) !== standing(entry, Number.POSITIVE_INFINITY)))
     return SUPERSEDED
   const stranger = put.find((entry) => standing(entry) === 'stranger')
@@ -106,13 +106,17 @@ export function refusalForRoom(
   }
 }
 
-/** Leaves room for the spaces and line breaks that JSON libraries write. */
+/**
+ * How much longer than its compact form the JSON may be. That allows for the spaces and line breaks
+ * that JSON libraries write.
+ */
 const PADDING = { factor: 2, bytes: 256 }
 
 /**
- * A validator sees a value, but its text is stored. Whitespace, repeated properties or trailing
- * zeros can make that a thousand times as long. Escapes count as one character, because many
- * libraries write them for all text that is not ASCII.
+ * Whether the entry's JSON is far longer than its value needs. A validator sees only the value, but
+ * the text is stored. Whitespace, repeated properties or trailing zeros can make the text a
+ * thousand times as long. Escapes count as one character, because many libraries write them for all
+ * text that is not ASCII.
  */
 function isPadded({ kind, body }: SignedEntry): boolean {
   if (kind !== 'value' || body.length <= PADDING.bytes) return false

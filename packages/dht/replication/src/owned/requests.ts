@@ -44,8 +44,8 @@ type Answer = (response: ClientResponse) => void
 type ReadEffect = ReplicationEffect & { type: 'reconciled' | 'unread' }
 
 /**
- * A put in flight. Its read may miss concurrent puts, and each of them would find the same room
- * free.
+ * A put in flight. Its read may miss concurrent puts, and all of them would then count on the same
+ * free room. So each put is checked against the entries of the others too.
  */
 interface Put {
   /** The put's own entries, once it writes them. */
@@ -284,7 +284,7 @@ function refusalOf(
     .find(({ code }) => !isImport || code === 'RECORD_FULL')
 }
 
-/** Whether concurrent puts have taken the room that this one has found free. */
+/** A failure if concurrent puts have taken the room that this one has found free. */
 function crowdedOut(
   key: Key,
   entries: readonly SignedEntry[],

@@ -1,7 +1,10 @@
-// The entries of an owned key by their slots, and the bytes that they take. There are two separate
-// quotas (ENTRY_ROOM), by the author's standing: one for members, which are the owner and the
-// listed writers, and one for guests. The check needs neither signatures nor the owner's validator,
-// so it runs before those.
+// A `Room` holds the entries of an owned key, and decides whether another one fits. Each entry has
+// a slot, which is its author and its name; a later entry replaces the earlier one in its slot.
+//
+// There are two separate quotas of bytes (ENTRY_ROOM), by the author's standing: one for members,
+// which are the owner and the listed writers, and one for guests, who are all other permitted
+// authors. The check needs neither signatures nor the owner's validator, so verifier.ts runs it
+// before those.
 //
 // A put works on a copy of the key's room, so that it examines only the slots that it changes.
 import {
@@ -61,8 +64,8 @@ export class Room {
   }
 
   /**
-   * The earliest first. Only weak keys can sign two entries alike, and all replicas must order
-   * those too.
+   * The entries, the earliest first. Ties are broken by slot, so that all replicas agree. Only a
+   * weak key can cause a tie, by giving two entries the same signature.
    */
   entries(): readonly SignedEntry[] {
     this.#sorted ??= this.#list.toSorted(
@@ -93,7 +96,7 @@ export class Room {
     )
   }
 
-  /** The entry with the same author and name. */
+  /** The held entry that has the same slot: the same author and name. */
   rivalOf(entry: SignedEntry): SignedEntry | undefined {
     return this.#entryIn(slotOf(entry))
   }

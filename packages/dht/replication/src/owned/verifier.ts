@@ -12,13 +12,13 @@
 // listed writer), guest (the owner's validator decides) or stranger (may not write).
 //
 // A record is valid by itself or not at all: its entries are signed, and permitted by the rules
-// among them. Honest nodes have no others. Two valid records may still disagree, so a join takes
-// the later rules, drops what these do not permit, and keeps the latest of each slot.
+// among them. Honest nodes hold only valid records. Two valid records may still disagree, so a join
+// takes the later rules, drops what these do not permit, and keeps the latest of each slot.
 //
 // The cheap checks come first (form, size, standing, room). Then each entry that could be accepted
-// has its signature checked and, if it is a guest's, goes to the owner's validator. The rules are
-// the first, and the first failure ends the work. Results are cached, so a node checks an entry
-// once, however many copies and gets carry it.
+// has its signature checked and, if it is a guest's, goes to the owner's validator. The entry with
+// the rules is checked first, and the first failure ends the work. Results are cached, so a node
+// checks an entry once, however many copies and gets carry it.
 
 import { LruMap, TransitMap } from '@halley/basics'
 import {

@@ -37,14 +37,14 @@ import { bytesOf, listKeys } from './queries.ts'
 const CONCURRENCY = 16
 
 /**
- * For a later page, a node lists several times in a row: at most so often, and all nodes together
- * at most so often.
+ * For each page after the first, a node is asked for several lists in a row. These are the limits
+ * for one node, and for all nodes together.
  */
 const LISTINGS = { ofNode: 4, ofAll: 20 }
 
 /**
- * A larger copy is read alone. Its message then costs little beside its bytes, and omits its
- * source.
+ * Copies up to this size are read in batches. A larger one is read alone: the extra message costs
+ * little beside its bytes, and leaves out the copy's source code.
  */
 const SMALL_BYTES = 4 * 1024
 

@@ -21,7 +21,10 @@ interface Contact {
   isDown: boolean
   /** When it was first heard again after it was down. */
   backAt?: Millis | undefined
-  /** It has handed over all its copies, and has not returned since. */
+  /**
+   * The node has handed over all its copies, and has not returned since. It counts as returned only
+   * when it is heard after having been down, because a leaving node may still send messages.
+   */
   hasLeft?: boolean | undefined
   /** The latest long silence that has ended. */
   silence: Silence | undefined
@@ -42,8 +45,8 @@ export interface ContactsInit {
 }
 
 /**
- * These show that copies pass between the two nodes. Another request may arrive although nothing
- * gets through in the other direction.
+ * Only these messages count as contact, because they show that copies pass between the two nodes.
+ * Another request may arrive although nothing gets through in the other direction.
  */
 const ABOUT_COPIES: ReadonlySet<Message['type']> = new Set(['write', 'stored', 'sums'])
 
@@ -74,15 +77,16 @@ export class Contacts {
       })
   }
 
-  /** The time is not known before the first input. */
+  /** When this node started. It is set on first use, because the constructor has no clock yet. */
   get #startedAt(): Millis {
     this.#firstUsedAt ??= this.#init.wall()
     return this.#firstUsedAt
   }
 
   /**
-   * A node that was up when this one stopped counts as heard at the restart, or as late as a
-   * version that it sent by a clock that is ahead.
+   * When a node counts as last heard, if it was up when this node stopped and has not been heard
+   * since. That is the time of this node's restart, or the stored `heardAt` if that is a little
+   * later. `heard` stores such a time for a version that was written by a clock that is ahead.
    */
   #heardBeforeStart(node: NodeId): Millis {
     const storedAt = this.#init.stored?.nodes.find((contact) => contact.node === node)?.heardAt ?? 0
@@ -101,11 +105,15 @@ export class Contacts {
     }
   }
 
-  /** @param ranges the keys that this node is a home of */
+  /**
+   * Updates the set of nodes that share keys with this one.
+   * @param ranges the keys that this node is a home of
+   */
   rangesChanged(ranges: readonly Range[]): void {
     this.#homes = new Set(ranges.flatMap(({ homes }) => homes))
   }
 
+  /** A message has arrived from the node. */
   heard(node: NodeId, message: Message): void {
     if (!ABOUT_COPIES.has(message.type)) return
     const before = this.#contacts.peek(node)
@@ -113,11 +121,12 @@ export class Contacts {
       return
     const now = this.#init.wall()
     let heardAt = Math.max(now, before?.heardAt ?? 0)
-    // The writer's clock may be ahead. A version that the node has sent must not seem to be from a
-    // later silence.
+    // The node counts as heard no earlier than the write times of the versions that it sends. The
+    // writer's clock may be ahead, and such a version must not seem to date from a later silence.
     if (message.type === 'write')
       for (const { writtenAt } of message.record.siblings)
         if (writtenAt < now + CLOCK_SKEW_MS) heardAt = Math.max(heardAt, writtenAt)
+    // `hasLeft` is cleared only if the node has been down since it left.
     const hasLeft = before?.isDown === false ? before.hasLeft : undefined
     const backAt = before?.isDown ? now : before?.backAt
     this.#contacts.set(node, {
@@ -151,8 +160,8 @@ export class Contacts {
   }
 
   /**
-   * Whether this node's latest long silence with the other has lasted ever since it began to record
-   * contacts.
+   * Whether the other node was new to this one: their latest long silence reaches back to when this
+   * node began to record contacts.
    */
   isStranger(node: NodeId): boolean {
     return this.#silenceOf(node)?.[0] === this.#since
@@ -175,8 +184,9 @@ export class Contacts {
   }
 
   /**
-   * Whether this node would know of one that was lost after `time`, and does not yet count as gone
-   * for good.
+   * Whether the record of contacts is old enough to show every node that was lost after `time`.
+   * Losses from before the grace time need not be covered, because such nodes count as gone for
+   * good.
    */
   knowsLossesSince(time: Millis): boolean {
     return this.#since <= Math.max(time, this.#init.wall() - this.#init.graceMs)
@@ -188,7 +198,10 @@ export class Contacts {
     return down.sort((a, b) => (b.heardAt ?? 0) - (a.heardAt ?? 0)).map(({ node }) => node)
   }
 
-  /** After the grace time, a node counts as gone for good. */
+  /**
+   * The contacts that were last heard after `time`, and have not left. A node that has been silent
+   * for the grace time counts as gone for good, and is left out.
+   */
   #heardSince(time: Millis): Contact[] {
     const earliest = Math.max(time - CLOCK_SKEW_MS, this.#init.wall() - this.#init.graceMs)
     return [...this.#contacts.values()].filter(

@@ -51,7 +51,8 @@ interface RangeForN extends Range {
 type Sums = ReadonlyMap<Region, readonly Sum[]>
 const NO_DIFFERENCES: Sums = new Map()
 
-/** @param before the cells of the last count */
+/** Counts the missing copies, by asking the other homes for their sums.
+ * @param before the cells of the last count */
 export function countCopies(
   init: BackgroundParts,
   ranges: Ranges | undefined,

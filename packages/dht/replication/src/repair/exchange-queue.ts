@@ -1,8 +1,8 @@
 // Schedules anti-entropy exchanges (exchange.ts). In one round, this node compares its copies with
 // every other replica, in all regions of the key space that both store (are homes of), for each
 // replication factor N in use. A plan describes one such exchange. Urgent exchanges come first, and
-// those with one peer run as one: in a ring they are many, and each would begin with some idle
-// round trips.
+// those with the same peer are joined into one: in a ring they are many, and each would begin with
+// some idle round trips.
 //
 // A peer that keeps showing differences, but never has anything new, is lying or broken. After
 // MAX_FRUITLESS such exchanges in a row, it is backed off exponentially. But the differences may
@@ -27,8 +27,8 @@ const MAX_FRUITLESS = 3
 const MAX_BACKOFF_PERIODS = 64
 
 /**
- * After failed transfers, a peer waits at most one exchange period for so many RPCs and differing
- * keys.
+ * After failed transfers, a peer waits at most one exchange period for each COST_PER_PERIOD RPCs
+ * and differing keys of its last exchange.
  */
 const COST_PER_PERIOD = 256
 

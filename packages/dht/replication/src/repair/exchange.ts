@@ -42,7 +42,7 @@ export interface ExchangePlan {
   readonly peer: NodeId
   readonly n: number
   readonly regions: readonly Region[]
-  /** If the plan joins several of a round: those. */
+  /** If several plans of a round were joined into this one: the original plans. */
   readonly parts?: readonly ExchangePlan[]
 }
 
@@ -247,6 +247,10 @@ export class Exchange {
     })
   }
 
+  /**
+   * Compares the peer's sums of a region's parts with this node's, and queues the parts that
+   * differ.
+   */
   #descend(region: Region, theirs: readonly Sum[]): void {
     if (theirs.length === 0) return
     this.#hasDiffered = true

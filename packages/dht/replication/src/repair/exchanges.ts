@@ -209,8 +209,8 @@ export class Exchanges {
   }
 
   /**
-   * The peer's own exchange will repair both sides. Only a node that is catching up itself
-   * continues, to fetch what it lacks.
+   * The peer has said that it fetches what it lacks, and its own exchange will repair both nodes.
+   * So this exchange is cancelled, unless it is urgent: then this node is catching up too.
    */
   #leaveToPeer(): void {
     this.#isRoundFlawless = false
@@ -235,7 +235,10 @@ export class Exchanges {
     this.#init.replica.read(key, { onCopy, refused: failed }, true)
   }
 
-  /** @param withheld is called instead of `done` if the peer does not take this node for a home */
+  /**
+   * Reads the peer's copy, merges it into this node's, and sends back what the peer lacks.
+   * @param withheld is called instead of `done` if the peer does not take this node for a home
+   */
   #fetch(
     peer: NodeId,
     { key, here }: Difference,

@@ -23,8 +23,7 @@ export class FailureDetector {
   /** The unheard nodes whose time is up. */
   readonly #silent = new Set<NodeId>()
   /**
-   * Ticks alternate: true after the one that pings, false after the one that looks who has
-   * answered.
+   * Ticks alternate between pinging and checking the answers. True from a ping until its check.
    */
   #isAwaiting = false
   #nextAt: Millis = 0
@@ -43,8 +42,8 @@ export class FailureDetector {
       views.flatMap((ranges) => ranges.of(n + 1).flatMap((range) => range.homes))
     )
     this.#watched = [...homes].filter((node) => node !== self && standings.mayVanish(node))
-    // A silent node that is no longer watched is counted as up again. From now on only the failure
-    // detector judges it.
+    // A silent node that is no longer watched is counted as up again. From now on only the
+    // network's own heartbeats judge it.
     for (const node of this.#silent)
       if (!homes.has(node) && this.#silent.delete(node) && !isDown(node))
         this.#init.homeRanges.up(node, now)

@@ -222,8 +222,9 @@ export class XorRanges implements Ranges {
   }
 
   /**
-   * A node knows only a part of a large network, so it also goes by how close its neighbours are.
-   * The factor of two allows for chance.
+   * Whether the network is too large to compute the ranges of all its nodes. A node knows only a
+   * part of a large network, so it also estimates the size from how close its neighbours are. The
+   * factor of two allows for chance.
    */
   get #isLarge(): boolean {
     const own = this.#nodes.find(({ id }) => id === this.#self)
@@ -242,6 +243,7 @@ export class XorRanges implements Ranges {
   }
 
   /**
+   * Finds the ranges for `n` homes, in order.
    * @param isWanted whether ranges with these homes are wanted. Also called with the candidates of
    *   an undecided part, to prune it.
    */

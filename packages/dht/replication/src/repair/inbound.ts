@@ -1,7 +1,7 @@
-// Keeps a new home from getting a copy twice. It fetches its copies from the other homes
-// (exchange.ts), while the former home offers it the same ones (vouching.ts). Both go through the
-// keys in the same order, and the one that is behind catches up, so they would soon transfer every
-// key together.
+// Keeps a node that has just become a home (replica) of some keys from receiving each copy twice.
+// The new home fetches its copies from the other homes (exchange.ts), while the former home offers
+// it the same ones (vouching.ts). Both go through the keys in the same order, and the slower
+// transfer catches up with the other, so they would soon transfer every key together.
 //
 // The former home asks what this node knows of a key before it sends the copy. So this node can
 // choose, and takes whichever transfer has begun first. The question is no promise, so an exchange

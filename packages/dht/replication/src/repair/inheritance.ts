@@ -74,9 +74,9 @@ interface Claim {
 export interface InheritanceInit {
   readonly self: NodeId
   readonly options: PeerRules
-  // `isNew`: a node's keys may still be at their former homes. `isLatecomer`: it is new, and does
-  // not merely seem so because this node is. `leaving`: the former homes that are handing over
-  // their copies.
+  // `isNew`: a node's keys may still be at their former homes. `isLatecomer`: the node is new, and
+  // does not merely seem so because this node has just started. `leaving`: the former homes that
+  // are handing over their copies.
   readonly standings: Pick<Standings, 'isNew' | 'isLatecomer' | 'cameAfter' | 'leaving'>
   /** Whether the node has had neighbours before this start. */
   readonly isRestarted: boolean

@@ -253,7 +253,8 @@ export class Leftovers {
         if (!isStillCandidate) return this.#done(candidate)
         vouching.askAll(up, down, { n, key, record }, (confirmation) => {
           if (confirmation === 'obsolete') {
-            // Two newcomers could claim this of the last copy.
+            // Only homes that are likely to stay are believed. Otherwise two newcomers could call
+            // the last copy obsolete.
             const isCredible = up.every((home) => standings.hasProved(home))
             return isCredible ? this.#confirmHomes(candidate, homes, record) : this.#done(candidate)
           }

@@ -213,12 +213,15 @@ export class Absence {
     if (this.#alone !== undefined && seenAt - this.#alone.until > graceMs) this.#alone = undefined
     const heardAt = this.#heardAt ?? 0
     if (wall - heardAt <= ALONE_SHARE * graceMs) return
-    // A node that kept running has completed its earlier writes.
+    // The period begins a little before the last contact. A node that has stopped meanwhile may
+    // have had writes in flight, so it goes back by `writeMs`. A node that kept running has
+    // completed those.
     const from = heardAt - (wall - seenAt > ALONE_SHARE * graceMs ? writeMs : LAST_MESSAGES_MS)
     this.#alone = { from: Math.min(this.#alone?.from ?? from, from), until: wall }
   }
 
-  /** @param wasAwake the node was running, but cut off. Several absences merge into one doubt. */
+  /** Puts the copies in doubt. Several absences merge into one doubt.
+   * @param wasAwake the node was running, but cut off */
   #beginDoubt(since: Millis, wasAwake: boolean): void {
     const earlier = this.#doubt ?? { since, wasAwake }
     this.#doubt = { since: Math.max(earlier.since, since), wasAwake: earlier.wasAwake && wasAwake }
@@ -263,7 +266,8 @@ export class Absence {
   /**
    * Whether this node was a home of all its copies, and in touch with other nodes, less than the
    * grace time ago. A deletion that its copies have missed came after that, so the tombstone still
-   * exists. After a long partition, this saves the writes of the node's side.
+   * exists. After a long partition, this keeps the writes that were made in this node's part of the
+   * network from being taken for deleted.
    */
   wasHomeOfAllLately(wall: Millis): boolean {
     return this.#homeOfAllAt !== undefined && wall - this.#homeOfAllAt < this.#init.graceMs
@@ -301,8 +305,9 @@ export interface QuarantineInit extends SurveyInit {
 }
 
 /**
- * Why a copy is used. `good`: for the rest of the doubt. `superseded`: it is good, but is checked
- * again at each load. `provisional`: nobody could judge it yet.
+ * How far a checked copy is trusted. `good`: until the doubt ends. `superseded`: a home knows of a
+ * later version, so the copy is used now and checked again at each load. `provisional`: it is used
+ * although no home could judge it yet.
  */
 type Trust = 'good' | 'superseded' | 'provisional'
 
@@ -459,8 +464,8 @@ export class Quarantine {
   }
 
   /**
-   * A home that has joined during the absence is a witness once it has run for the grace time. On
-   * an open network, it only seconds an older one.
+   * The number of witnesses. A home that has joined during the absence counts once it has run for
+   * the grace time. On an open network, it counts only if an older home is a witness too.
    */
   #witnessesIn({ witnesses, latecomers }: Survey): number {
     const { options, isStranger, confirmedTime } = this.#init
@@ -473,8 +478,9 @@ export class Quarantine {
   }
 
   /**
-   * On an open network, a single witness may lie. And no node notices when all homes of an object
-   * with a smaller N go together (outages.ts).
+   * How many witnesses suffice if all homes have answered. That is one, except in two cases. On an
+   * open network, a single witness may lie. And no node notices when all homes of an object with a
+   * smaller N go together (outages.ts).
    */
   #fewestWitnesses(record: ObjectRecord): number {
     const { options, n } = this.#init

@@ -1,6 +1,7 @@
-// Says why a node refuses keys: which homes it waits for, until when, and what ends the wait.
-// outages.ts decides that. The coordinator of a read may never have met those homes, so the facts
-// travel in the replica's answer.
+// Builds and parses the failure with which a node answers a read of a key whose homes are all
+// missing: which homes it waits for, until when, and what ends the wait. outages.ts decides which
+// keys those are. The coordinator of a read may never have met those homes, so the facts travel in
+// the replica's answer.
 
 import { type Millis, someOf } from '@halley/basics'
 import { type Failure, type NodeId, REPLICAS, showDuration, TTL_MS } from '@halley/model'
@@ -20,10 +21,13 @@ export const HOMES_MISSING: Failure = {
     'no node that answered knows the object, but nodes that may hold it have stopped and are not back yet. Start one of them, or run "halley recover" if they are gone for good'
 }
 
-/** As many ids fit into a detail of a failure. */
+/** The most ids that fit into one detail of a failure. */
 const IDS = 64
 
-/** Names as many nodes as a key can have homes, because the operator has to find each of them. */
+/**
+ * The wait as text for an operator. It names as many nodes as a key can have homes, because the
+ * operator has to find each of them.
+ */
 export function describeWait({ count, nodes, until }: MissingHomes, wall: Millis): string {
   const names = nodes.length === 0 ? '' : ` (${someOf(nodes, count, REPLICAS)})`
   const [homes, back] =
@@ -56,8 +60,8 @@ export function writeIds(ids: readonly (NodeId | undefined)[]): string {
 }
 
 /**
- * A peer's text ends up in logs and terminals, so anything that does not look like an id counts as
- * unknown.
+ * Parses what `writeIds` has written. A peer's text ends up in logs and terminals, so anything that
+ * does not look like an id counts as unknown.
  */
 export function readIds(text: string | number = ''): (NodeId | undefined)[] {
   return String(text)

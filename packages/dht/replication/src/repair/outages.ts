@@ -63,7 +63,7 @@ import { Waits } from './outages/waits.ts'
 export interface StoredOutages {
   readonly homes: readonly Word[]
   readonly machines: readonly (readonly [Word, string])[]
-  /** A stored record may lack them. */
+  /** The ids of the homes. A record from an older release may lack them. */
   readonly ids?: readonly (readonly [Word, NodeId])[]
   readonly views: readonly StoredView[]
   /** See `hasLost`. */
@@ -98,6 +98,7 @@ export class Outages {
    * longer count.
    */
   #givenUpAt = Number.NEGATIVE_INFINITY
+  /** The ranges of keys whose homes have all stayed away together (`hasLost`). */
   #lost: readonly Span[]
 
   constructor(init: OutagesInit) {
@@ -233,8 +234,9 @@ export class Outages {
   }
 
   /**
-   * To be called before a view may forget its missing homes. A short outage does not count, because
-   * its homes return with their copies.
+   * Adds the keys of each long outage to `#lost`. Call this before a view may forget its missing
+   * homes. An outage shorter than `afterMs` does not count, because its homes return with their
+   * copies.
    */
   #noteLosses(
     afterMs = Math.min(this.#init.options.outageMs, this.#init.options.graceMs / 2)

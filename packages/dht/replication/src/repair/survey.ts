@@ -6,9 +6,9 @@
 // A home that knows none of the copy's versions is a witness that the object was deleted, but only
 // under two conditions:
 //   - The home was already present when the copy was written, or when this node went away if that
-//     was later. A home that came after that may simply never have received the object. So may one
-//     that was away itself, has refused a copy for lack of room, or has seen all the key's former
-//     homes go together (outages.ts).
+//     was later. A home that came after that may simply never have received the object. The same
+//     holds for a home that was away itself, has refused a copy for lack of room, or has seen all
+//     the key's former homes go together (outages.ts).
 //   - At least one such home has received the copy, as far as this node can tell. A home has not if
 //     this node still has a hint for it, or has been out of touch with it since before the write
 //     (contacts.ts).
@@ -93,7 +93,8 @@ export function surveyHomes(
   const latecomers: Survey['latecomers'][number][] = []
   let silent = 0
   const writtenAt = Math.max(0, ...record.siblings.map(clientTimeOf))
-  // If the copy has nothing but ticks and merges, the hints may be for those.
+  // Hints count only if the copy has a client's write. If it has nothing but ticks and merges, the
+  // hints may be for those, and the write may have been delivered.
   const hasWrite = record.siblings.some((version) => includesDot(writesOf(version), version.dot))
   const reached = homes.filter(
     (home) => !init.mayHaveMissed(home, hasWrite ? key : undefined, writtenAt)

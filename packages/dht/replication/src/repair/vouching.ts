@@ -21,8 +21,9 @@
 // A record that may be purged (replica/grace.ts) counts as no record. So a home that has dropped it
 // already, or never had it, vouches.
 //
-// If a record has to stay, as when a home is full, and is half as old as the grace time, it merges
-// the copy of a home that is ahead. It thus learns of a deletion while the tombstone still exists.
+// If a copy has to stay, as when a home is full, and is half as old as the grace time, this node
+// merges the copy of a home that is ahead. This node thus learns of a deletion while the tombstone
+// still exists.
 //
 // A record older than the grace time may belong to an object whose tombstone has been purged. All
 // homes are asked what they know (survey.ts) before any of them is sent the copy. A witness is a

@@ -1,4 +1,5 @@
-// Reads the small copies of many keys at once, at this node or with one RPC to a peer.
+// Reads the small copies of many keys at once, at this node or with one RPC to a peer. Exports use
+// it (../repair/collect.ts).
 //
 // A batch is only a shortcut. It has an empty record for each copy that it does not deliver,
 // whatever the reason. The caller then reads that copy alone, and learns the reason.

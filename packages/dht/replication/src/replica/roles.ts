@@ -110,7 +110,7 @@ export class Roles {
     })
   }
 
-  /** Why the peer may not read every copy here, if it may not. */
+  /** A failure unless the peer may read every copy here. */
   whyNotAll(peer: NodeId): Failure | undefined {
     return mayExport(this.#init.options, peer) ? undefined : NOT_A_HOME
   }

@@ -117,8 +117,8 @@ const PEERS = 4_096
 const INQUIRIES = 256
 
 /**
- * Background work leaves some of them to requests, and waits for its turn. The throttles limit how
- * many offers wait.
+ * Background work may use only this many of the INQUIRIES, and then waits, so that some are left
+ * for requests. The throttles limit how many offers wait.
  */
 const BACKGROUND_INQUIRIES = 224
 
@@ -126,7 +126,7 @@ export class Senders {
   readonly #init: SendersInit
   /** The nodes that have been down, and whether each still is. */
   readonly #missed = new LruMap<NodeId, boolean>(PEERS)
-  /** Until then, an object may have been created by nodes that were out of this one's reach. */
+  /** Objects written before this time may come from nodes that were out of this node's reach. */
   #apartUntil: Millis | undefined
   #inquiries = 0
   readonly #waitingInquiries: (() => void)[] = []

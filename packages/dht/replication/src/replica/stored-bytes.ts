@@ -1,6 +1,6 @@
 // Storage quotas: counts the bytes of this node's copies, in total and by owner, and enforces the
-// limits. An object's owner is the node through which it was put. Durable copies are counted by the
-// same index entries as the hash trees. Space for writes in flight is reserved.
+// limits. In this file, an object's owner is the node through which it was put. Durable copies are
+// counted by the same index entries as the hash trees. Space for writes in flight is reserved.
 //
 // New versions that this node coordinates are refused before anything is written. In a cluster with
 // a secret, copies from other nodes are counted but not refused: their coordinators keep the same

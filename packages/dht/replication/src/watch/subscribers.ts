@@ -6,7 +6,7 @@
 //         ──► present, each time that a change is durable, until the subscription expires
 //
 // The node that coordinated a change sends its copy along, so that the subscriber need not read the
-// object. Others need not send it again.
+// object. The other homes send only their summaries.
 //
 // A subscriber renews its watch long before it ends. So nothing here has to be durable, and a lost
 // notice is repaired by the next renewal. When the table is full, a new subscription evicts one

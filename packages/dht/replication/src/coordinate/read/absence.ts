@@ -1,6 +1,6 @@
-// The rules by which a read concludes that an object does not exist. An empty answer proves little,
-// because a fallback or a new home knows nothing of most objects. What the read needs depends on
-// the request:
+// The rules by which a quorum read (../quorum-read.ts) concludes that an object does not exist. An
+// empty answer proves little, because a fallback or a new home knows nothing of most objects. What
+// the read needs depends on the request:
 //
 //   a get   R homes must confirm that the object is absent, and so must R former homes. The same
 //           holds for any request without `maybeNew`.
@@ -30,6 +30,7 @@ export function mustFindObject({ maybeNew, replaces = false }: ReadPlan): boolea
   return !maybeNew || replaces
 }
 
+/** Whether the read must fail unless R homes confirm that the object is absent. */
 export function needsConfirmation(
   { maybeNew, replaces = false }: ReadPlan,
   isWithheld: boolean

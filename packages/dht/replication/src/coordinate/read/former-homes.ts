@@ -1,5 +1,5 @@
-// Searches for the former homes of a key, when a read has found no object. Nodes that join near a
-// key become its homes before they have received the object:
+// Searches for the former homes of a key, when a quorum read (../quorum-read.ts) has found no
+// object. Nodes that join near a key become its homes before they have received the object:
 //
 //   [ X, Y, Z | A, B, C, … ]      X, Y and Z have just joined. Only the "former homes" A, B and C
 //                                 have the object.

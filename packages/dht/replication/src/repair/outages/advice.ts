@@ -1,6 +1,6 @@
-// Ends doubts that are only due to this node's own absence (../outages.ts). A node that was off or
-// cut off cannot tell which missing homes were replaced meanwhile, so it asks the neighbours that
-// it was apart from:
+// A key is in doubt while all its former homes are missing (../outages.ts). This file ends the
+// doubts that are only due to this node's own absence. A node that was off or cut off cannot tell
+// which missing homes were replaced meanwhile, so it asks the neighbours that it was apart from:
 //
 //   ask    Which homes do you know?
 //   tell   These are up or missing, and I have been in touch for this long.

@@ -58,8 +58,8 @@ export class Doubts {
   }
 
   /**
-   * A slow node will soon be heard again, and one that is handing over will say that it has left.
-   * Neither counts as gone.
+   * Whether the node has been gone for `ageMs`. A slow node will soon be heard again, and one that
+   * is handing over will say that it has left. Neither counts as gone.
    */
   #hasBeenGone(word: Word, ageMs: Millis): boolean {
     const { standings, tenures, now } = this.#context

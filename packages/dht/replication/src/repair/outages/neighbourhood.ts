@@ -23,7 +23,7 @@ interface Home extends Placed {
 
 /** The difference between two updates. */
 export interface NeighbourChange {
-  /** This node's own name. */
+  /** This node's own word. */
   readonly own: Word
   /** All homes that are up now, and those that have gone since the last update. */
   readonly up: ReadonlySet<Word>
@@ -49,7 +49,7 @@ export class Neighbourhood {
   /** The nearest of them, which make up the next view. */
   near: readonly Word[] = []
   /**
-   * The names of recent near homes. They are remembered because a node is no longer a neighbour
+   * The words of recent near homes. They are remembered because a node is no longer a neighbour
    * when its `left` notice arrives.
    */
   readonly words = new LruMap<NodeId, Word>(4 * VIEW_NODES)
@@ -81,8 +81,8 @@ export class Neighbourhood {
     }))
     const own = all.find(({ id }) => id === self)?.word ?? this.words.get(self) ?? 0
     const present = nearestTo(own, all, ({ word }) => word)
-    // A node that was only sighted would not say that it leaves, and a notice to it would take a
-    // connection.
+    // `near` leaves out nodes that were only sighted. Such a node would not tell this one that it
+    // leaves, and a notice to it would need a new connection.
     const near = present.filter(({ isOnlySighted }) => !isOnlySighted).slice(0, VIEW_NODES)
 
     const formerNear = this.near
