@@ -1,5 +1,5 @@
-// How the library asks the leaders of Raft groups. packages/ordered/order/src/questions.ts declares
-// the questions and their answers.
+// The types and helpers with which exports, imports and snapshots ask the leaders of Raft groups.
+// packages/ordered/order/src/questions.ts declares the questions and their answers.
 
 import { eachOf } from '@halley/clock'
 import { errorOf } from '@halley/local-client'
@@ -23,8 +23,8 @@ export function throwingFailures(ask: AskLeader): Ask {
 }
 
 /**
- * More questions at once would only wait for each other, and then be repeated as if their leaders
- * had failed.
+ * How many groups are asked at a time. More questions at once would only wait for each other, and
+ * then be repeated as if their leaders had failed.
  */
 const GROUPS_AT_ONCE = 64
 

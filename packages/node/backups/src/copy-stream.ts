@@ -3,16 +3,16 @@
 // write. Three rules bound that:
 //
 //   1. Once the database has grown by GROWTH_BYTES, the rest of the copy is written to a temporary
-//      file, the spool, and the snapshot is closed. A client that reads may be saving the copy on
-//      the same disk, so the spool leaves room for that.
+//      file, the spool, and the snapshot is closed. A client that is still reading may be saving
+//      the copy on the same disk, so the spool leaves room for that.
 //   2. If there is no room for a spool, the snapshot stays open, and the copy ends when its client
 //      has read nothing for a minute.
-//   3. If the copy waits for a spool that others hold, or its own takes the last room, it ends when
-//      its client has read nothing for ten minutes.
+//   3. If the copy needs a spool but all SPOOLS are in use, or if its own spool takes the last room
+//      on the disk, the copy ends when its client has read nothing for ten minutes.
 //
 // A copy that harms nobody waits for its client indefinitely.
 //
-// It is no part of HalleyNode, and only the gateway imports its type.
+// The gateway serves this stream. It is not part of the public interface HalleyNode.
 import { randomUUID } from 'node:crypto'
 import { type FileHandle, open, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -40,8 +40,8 @@ const GROWTH_BYTES = 16 * 1024 * 1024
 const CHECK_MS = 250
 
 /**
- * The kernel buffers megabytes for a connection, so a slow client shows no progress for a long
- * time.
+ * How long a client may read nothing under rule 2 (`stalled`) and rule 3 (`abandoned`). The kernel
+ * buffers megabytes for a connection, so a slow client shows no progress for a long time.
  */
 const UNREAD_MS = { stalled: 60_000, abandoned: 600_000 }
 
@@ -80,7 +80,10 @@ class Copy extends Readable {
   #filling: Promise<void> | undefined
   /** The write of a frame to the spool, while it is in flight. */
   #appending: Promise<void> | undefined
-  /** Checks are counted instead of time, because this node may have been paused. */
+  /**
+   * How long the client has read nothing. It adds up the intervals of the checks instead of reading
+   * a clock, so that a pause of this node does not count.
+   */
   #unreadMs = 0
 
   /** @param spooling the copies of this node that have a spool */
@@ -172,6 +175,9 @@ class Copy extends Readable {
     if (this.#unreadMs >= ms) throw new Error(`its client has read nothing for ${ms / 1_000} s`)
   }
 
+  /**
+   * Whether the disk has room for the spool, besides the reserve and an active client's own file.
+   */
   get #hasRoom(): boolean {
     const { freeBytes = 0, databaseBytes = 0 } = this.#parts.disk.space ?? {}
     const clientBytes = this.#unreadMs < UNREAD_MS.stalled ? databaseBytes : 0

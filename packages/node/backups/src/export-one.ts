@@ -1,4 +1,5 @@
-// Exports one always-writable object, from the nodes that an inspection finds it at.
+// Exports one always-writable object. An inspection finds the nodes that hold it, and `collect`
+// reads and merges their copies.
 
 import type { Millis } from '@halley/basics'
 import { type Client, type ExportPage, exportPage } from '@halley/local-client'

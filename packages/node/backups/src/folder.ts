@@ -129,7 +129,10 @@ export function surveyCopies(
   })
 }
 
-/** The library's entry exports this module, and must not load Raft. */
+/**
+ * Loads the readers of Raft logs on demand. The library's entry exports this module, and must not
+ * load Raft.
+ */
 function logReaders(): Promise<typeof import('@halley/order/core')> {
   return import('@halley/order/core')
 }

@@ -47,7 +47,7 @@ export type ImportOptions = Ownership & {
 
 /**
  * `admit` checks an entry against the deployed classes. `importing` wraps each write, so that
- * sweeps wait for the import.
+ * sweeps (the passes that upgrade idle instances) wait for the import.
  */
 type Hooks = Pick<Arrivals, 'admit' | 'importing'>
 
@@ -89,7 +89,8 @@ export type OrderedImportOptions = ImportOptions & {
   readonly keepRevisions?: boolean
 } & ExportedRows
 
-/** @param fullKey the key, marked as ordered */
+/** Imports one entry of an ordered object, in the steps at the top.
+ * @param fullKey the key, marked as ordered */
 export async function importOrdered(
   parts: OrderedImportParts,
   fullKey: Key,
@@ -133,7 +134,10 @@ export async function importOrdered(
   return parts.importing(store, fullKey, versions, options)
 }
 
-/** A program may pass the entry of an export as the options. */
+/**
+ * The allowed options. They include the fields of an export's entry, because a program may pass the
+ * entry itself as the options.
+ */
 const OPTION_NAMES: OptionNames<ImportOptions & ExportedObject & { keepRevisions: boolean }> = {
   ...{
     ifAbsent: true,
@@ -205,6 +209,6 @@ function checkOrdered(key: string, versions: readonly ExportedVersion[]): void {
 async function exists({ client, hasGroups }: OrderedImportParts, key: string): Promise<boolean> {
   const isStored = async () =>
     (await hasGroups()) && (await client.inspect(key)).versions.length > 0
-  // An import may be the repair of a damaged object.
+  // A damaged object counts as absent, because the import may be its repair.
   return (await unlessFails('STORAGE_FAILED', isStored())) === true
 }

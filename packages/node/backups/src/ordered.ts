@@ -1,7 +1,7 @@
-// Exports all ordered objects and their outboxes as of one moment. The first page takes a
-// consistent snapshot (snapshot.ts), the following ones read the objects, and the last ones the
-// messages and webhooks (sends). If the snapshot is lost meanwhile, they read the current state,
-// and the last page says so.
+// Exports all ordered objects and their outboxes as of one moment, a page at a time. The first page
+// takes a consistent snapshot (snapshot.ts), the following ones read the objects, and the last ones
+// the messages and webhooks (sends). If the snapshot is lost meanwhile, they read the current
+// state, and the last page says so.
 import { wallMs } from '@halley/clock'
 import { decodeCursor, type ExportPage, encodeCursor, isWhole } from '@halley/local-client'
 import { isPlainObject } from '@halley/model'

@@ -55,7 +55,7 @@ export interface Outboxes {
   readonly groups: number
   sends(group: number, after?: string): SendsPage | Promise<SendsPage>
   dead(group: number, after?: string): DeadLettersPage | Promise<DeadLettersPage>
-  /** What the receiver's group remembers of the messages from the group `senders`. */
+  /** What the group of the receiver `key` remembers of the messages from the group `senders`. */
   received(key: Key, senders: number): Recorded | Promise<Recorded>
 }
 
@@ -98,8 +98,8 @@ async function failedPage(outboxes: Outboxes, from: SendsCursor): ReturnType<typ
 }
 
 /**
- * A message that still waits may have run already. It is then exported with the answer that its
- * receiver remembers, so that it does not run again.
+ * One page of the sends that wait. A message that still waits may have run already. It is then
+ * exported with the answer that its receiver remembers, so that it does not run again.
  */
 async function waitingPage(outboxes: Outboxes, from: SendsCursor): ReturnType<typeof exportSends> {
   const { group } = from
@@ -251,7 +251,10 @@ export async function importSends(
   )
 }
 
-/** A line is checked as strictly as what a handler sends. @throws HalleyError, ModelError */
+/**
+ * Parses one send of an export. It is checked as strictly as what a handler sends.
+ * @throws HalleyError, ModelError
+ */
 function savedSend(line: ExportedSend): SavedSend {
   if (!isPlainObject(line as unknown)) throw invalidRequest('each of "sends" has to be an object')
   const {

@@ -1,5 +1,6 @@
-// Keeps a long export from failing because a node is busy for a moment. A node that misses one page
-// is asked for no further ones, and an export of a million keys has 4,000 pages.
+// Keeps a long export from failing because a node is busy for a moment. A node that fails to answer
+// for one page is asked for no further ones, and an export of a million keys has 4,000 pages. So
+// each page is retried for a while before a node counts as silent.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 
@@ -13,8 +14,9 @@ const PATIENCE_MS = 12_000
 const FIRST_PAUSE_MS = 250
 
 /**
- * Collects a page whose nodes have all answered the page before. It tries again while one is
- * silent, and once if a copy was not read, which may be damaged.
+ * Collects a page whose nodes have all answered the page before. It retries with backoff while a
+ * node is silent. If only a copy could not be read, it retries just once, because the copy may be
+ * damaged.
  */
 export async function collectPatiently<P extends Page>(collect: () => Promise<P>): Promise<P> {
   const until = steadyMs() + PATIENCE_MS

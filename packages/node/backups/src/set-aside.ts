@@ -1,4 +1,6 @@
-// Exports and drops the objects that a node has set aside, for real nodes and for the test network.
+// Exports and drops the objects that a node has set aside. A node sets an old copy aside if no
+// other home knows it, as after a long absence (dht/replication/src/repair/long-absence.ts). Real
+// nodes and the test network both use this file.
 
 import { defined, type Millis } from '@halley/basics'
 import { checkedAsync, type ExportPage, exportPage } from '@halley/local-client'

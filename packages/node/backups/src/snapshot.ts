@@ -77,8 +77,8 @@ async function raiseRevision(ask: Ask, group: number, above: number): Promise<nu
 }
 
 /**
- * A status poll knows the lengths of the logs, but only a leader knows how far an import has raised
- * the revisions.
+ * Corrects the revision in a group's status. A status poll knows only the length of the log. The
+ * leader knows how far an import has raised the revisions, so it is asked, for at most LEADER_MS.
  */
 export async function withRaisedRevision(ask: Ask, view: GroupView): Promise<GroupView> {
   if (view.state !== 'serving') return view
@@ -96,6 +96,8 @@ export async function withRaisedRevision(ask: Ask, view: GroupView): Promise<Gro
 }
 
 /**
+ * Takes a snapshot, or renews or ends the one with the given id. With `above`, only raises the
+ * revisions.
  * @param groupCount is 0 if the groups have not been created
  * @throws HalleyError NO_MAJORITY, REQUEST_INVALID
  */
