@@ -13,7 +13,7 @@ const NOW = 1_900_000_000_000
 const MONTH = 30 * 24 * 3_600_000
 const SECONDS = NOW / 1_000
 
-/** What the node stores, which holds `held`. */
+/** The records that a node stores during `act`, if its disk holds `held`. */
 function stores(held: ObjectRecord, act: (core: Replication) => void): ObjectRecord[] {
   const stored: ObjectRecord[] = []
   const core = new Replication({

@@ -1,3 +1,4 @@
+// Tests when a restarted node counts a home as last heard (src/repair/contacts.ts).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Contacts } from '../src/repair/contacts.ts'
@@ -6,8 +7,9 @@ const START = 1_000_000
 const GRACE_MS = 86_400_000
 
 /**
- * Whether a node that has been cut off since its restart takes a version of this time for one that
- * the home may lack.
+ * Whether the node concludes that the home may lack a version written at `writtenAt`. The node has
+ * heard nothing from the home since its restart.
+ * @param heardAt the stored time of the last contact
  */
 function wasApart(heardAt: number, writtenAt: number, isSuspected: boolean): boolean {
   let wall = START

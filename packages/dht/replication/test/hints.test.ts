@@ -156,8 +156,8 @@ it('hints: no hint is dropped before its copy was delivered, and the size is alw
   await fc.assert(
     fc.property(steps, (list) => {
       const hints = book(2)
-      // The copy kept last for each, by its number; and the one that is on its way. Every delivery,
-      // for late words on it.
+      // For each home and key, `kept` has the number of the latest copy, and `sent` the copy in
+      // flight. `all` has every delivery, so that an old one can get a late answer.
       const kept = new Map<string, number>()
       const sent = new Map<string, { copy: number; delivery: Delivery }>()
       const all: Delivery[] = []

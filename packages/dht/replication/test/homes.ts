@@ -59,11 +59,11 @@ export class Homes {
   /** The preference list of every key. */
   list: readonly NodeId[]
   readonly traffic = new Map<Message['type'], { messages: number; bytes: number }>()
-  /** What repairs were answered. */
+  /** The reports of operators' repairs. */
   readonly repaired: { readonly id: number; readonly report: object }[] = []
-  /** What counts of copies were answered. */
+  /** The results of counts of copies. */
   readonly counted: CopyCount[] = []
-  /** What exports were answered. */
+  /** The pages that exports have returned. */
   readonly collected: Collected[] = []
   /** By how much the wall clock of a node is ahead. */
   readonly clockAhead = new Map<NodeId, number>()
@@ -101,7 +101,7 @@ export class Homes {
     }
   }
 
-  /** Puts a copy on a disk, past the core. */
+  /** Puts a copy on a disk, without the core noticing. */
   hold(name: NodeId, key: Key, record: ObjectRecord): void {
     this.disk(name).put(key, record)
   }
@@ -131,14 +131,14 @@ export class Homes {
     return this.disk(name).copy(key).record
   }
 
-  /** From now on nothing reaches it, and it does nothing. */
+  /** Stops the node: from now on no message reaches it, and it does nothing. */
   kill(name: NodeId): void {
     ;(this.#homes.get(name) as Home).isUp = false
     for (const other of this.#up()) this.core(other).down(name, this.now)
     this.settle()
   }
 
-  /** It starts afresh on its disk. */
+  /** Starts the node again, with a new core on the same disk. */
   restart(name: NodeId): void {
     const home = this.#homes.get(name) as Home
     home.isUp = true
@@ -168,7 +168,7 @@ export class Homes {
     }
   }
 
-  /** Hands over what arrives by now. */
+  /** Delivers the messages that are due. */
   #deliver(): void {
     const arrived = this.#wire.findIndex(({ at }) => at > this.now)
     for (const { deliver } of this.#wire.splice(0, arrived === -1 ? this.#wire.length : arrived))
@@ -191,16 +191,18 @@ export class Homes {
     return { messages, bytes }
   }
 
-  /** A message that no core made. */
+  /** Sends a message that no core has made. */
   forge(from: NodeId, to: NodeId, message: Message): void {
     this.core(to).receive(from, message, this.now)
     this.settle()
   }
 
-  /** Changes what a node answers: nothing keeps the message back. */
+  /**
+   * A hook that may change each message before it is sent. Returning undefined drops the message.
+   */
   bend: (from: NodeId, message: Message) => Message | undefined = (_, message) => message
 
-  /** What is meant for the objects above, which are not there. */
+  /** A hook for the effects that would go to the objects core, which these nodes lack. */
   heard: (core: Replication, name: NodeId, effect: ReplicationEffect) => void = () => {}
 
   #boot(name: NodeId, disk: Disk): Replication {

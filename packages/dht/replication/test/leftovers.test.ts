@@ -523,8 +523,8 @@ function withLeftover(
 }
 
 /**
- * A holds a copy from the beginning of time, two grace times later. The homes, B and on, have these
- * copies; the databases of all are there since `since`.
+ * Nodes at the time of two grace times. A holds a copy that was written at the time 0. The homes,
+ * from B on, have `copies`. All nodes have been present since `since`.
  */
 function old(copies: readonly string[], since: number, options = OPTIONS): Homes {
   const names = 'BCD'.slice(0, copies.length)
@@ -542,7 +542,7 @@ function old(copies: readonly string[], since: number, options = OPTIONS): Homes
   return homes
 }
 
-/** The homes B, C and D with these copies, at the beginning of time. */
+/** The homes B, C and D with these copies, at the time 1,000. */
 function spent(copies: readonly string[]): Homes {
   const homes = new Homes('BCD', OPTIONS)
   homes.now = 1_000
@@ -553,8 +553,8 @@ function spent(copies: readonly string[]): Homes {
 }
 
 /**
- * D comes back after ten grace times, with this copy, written at `writtenAt`; B and C were there as
- * `uptime` says, and C may know something.
+ * D comes back after ten grace times, with this copy, written at `writtenAt`; B and C have been
+ * present since `uptime.since`, and C holds the record `known`.
  */
 function returned(
   copy: string,

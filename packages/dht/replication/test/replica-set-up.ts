@@ -1,4 +1,4 @@
-// What the tests of replica.ts begin with.
+// The shared set-up of the tests of replica.ts.
 import assert from 'node:assert/strict'
 import { Counts } from '@halley/basics'
 import { EMPTY_RECORD, type ObjectRecord } from '@halley/model'
@@ -21,7 +21,7 @@ export function createTrees(room: Partial<StorageOptions> = {}): Trees {
   )
 }
 
-/** A replica on an empty disk, where nothing is ever spent. It writes as `writer`. */
+/** A replica on an empty disk, where no record may ever be purged. It writes as `writer`. */
 export function createReplica(
   emit: (effect: ReplicaEffect) => void,
   epoch = 0,

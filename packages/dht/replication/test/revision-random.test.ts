@@ -49,7 +49,7 @@ class Database {
   record: ObjectRecord = { context: {}, siblings: [] }
   known = new Set<string>()
   superseded = new Set<string>()
-  /** How often it had to take another name. */
+  /** How often it has had to begin writing as another actor. */
   epoch = 0
   readonly #name: string
   readonly #keep: number
@@ -61,7 +61,7 @@ class Database {
     this.#now = now
   }
 
-  /** @param over which of the versions it supersedes, bit by bit */
+  /** @param over a bit mask of the versions that the write supersedes */
   write(over: number): string[] {
     const supersedes = this.record.siblings
       .filter((_, bit) => over & (1 << bit))

@@ -1,5 +1,5 @@
-// Open questions. Each asker gets the answer of the node that it asked, or hears that there will be
-// none, and never both.
+// Tests pending RPCs ("questions"). Each caller gets the answer of the node that it asked, or is
+// told that there will be none, and never both.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Message } from '@halley/model'
@@ -199,7 +199,7 @@ it('RPCs: whatever happens, each caller gets exactly one answer', async () => {
   )
 })
 
-/** A copy asked for and a copy sent, both at B, who may take until half of the given time. */
+/** Sets up a remote read and a remote write at B. B's deadline is half of the request's. */
 function setUpCopies() {
   const sent: Message[] = []
   const heard: string[] = []

@@ -161,10 +161,10 @@ const ANSWERED = {
   usage: { instructions: 0, steps: 0, memory: 0 }
 } as const
 
-// `ok`, `alone {a1} a1=x`: from its own copy, `STOPPING`, `NO_REPLICA@B`: B decides
 /**
- * `NO_REPLICA@B` names the node that decides. `BUSY!` is declined for trouble, and
- * `CODE_TOO_LARGE!low` under the limits `low`.
+ * Parses a response: `ok`, `alone {a1} a1=x` for one from the node's own copy, or the code of a
+ * failure, such as `STOPPING`. `NO_REPLICA@B` names the node that decides. `BUSY!` is declined for
+ * trouble, and `CODE_TOO_LARGE!low` under the limits `low`.
  */
 export function responseOf(text: string): ClientResponse {
   if (text.startsWith('alone ')) {

@@ -134,7 +134,7 @@ it('a node that is no replica gets no copy by listing the key under a larger N',
   const leaked: Message[] = []
   homes.bend = (from, message) => {
     if (from !== 'E' && message.type === 'write' && message.key === KEY) leaked.push(message)
-    // It keeps its bait, because it does not ask what the homes know.
+    // E's questions about versions are dropped, so that E keeps its bait.
     return from === 'E' && message.type === 'versions' ? undefined : message
   }
   homes.pass(3 * MINUTE)

@@ -1,5 +1,5 @@
 // Timers of objects: which of them are in memory, which home runs one, and what happens after that.
-// The copies, the lists of homes and the disk are a few lines here.
+// The copies, the lists of homes and the disk are small fakes.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Counts } from '@halley/basics'
@@ -64,13 +64,13 @@ class Stage {
     this.#disk.set(key, { key, due })
   }
 
-  /** It is written, and the timer is due then. */
+  /** Writes the object while the node runs, with a timer that is due then. */
   store(key: Key, due: number, on?: Timer['on']): void {
     this.hold(key, due, on)
     this.timers.stored(key, due)
   }
 
-  /** It has no timers any more. */
+  /** Writes the object without timers. */
   disarm(key: Key): void {
     this.#copies.delete(key)
     this.#disk.delete(key)

@@ -50,7 +50,8 @@ describe('causality', () => {
     cluster.put('A', 'k', 'old')
     for (const peer of 'AB') cluster.heal('C', peer)
     const context = contextOf(cluster.get('A', 'k'))
-    // C knows nothing and, once A is out of the way, coordinates; with R = 1 its own word would do.
+    // C knows nothing of the object, and coordinates once A is gone. With R = 1, its own empty copy
+    // would be a quorum.
     cluster.placementChanged('CBA')
     assert.equal(told(cluster.put('C', 'k', 'new', { context })), 'ok')
     assert.deepEqual(values(cluster.get('C', 'k')), ['new'])

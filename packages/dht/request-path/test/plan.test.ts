@@ -1,4 +1,5 @@
-// The choice of a way. A, B and C are the homes, and A is the coordinator; D is not a home.
+// Tests which route ("way") the client's node chooses for a request. A, B and C are the homes, and
+// A is the coordinator; D is not a home.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Caller, ClientRequest, Quorum } from '@halley/model'

@@ -1,3 +1,4 @@
+// Tests how nodes send the source code of objects as a hash, and fetch a source that they lack.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

@@ -1,5 +1,5 @@
 // The rules for a copy of the database whose client reads slowly, or not at all. The database is a
-// few lines here, and the spool is real.
+// small fake, and the temporary file (the spool) is real.
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
 import { open } from 'node:fs/promises'

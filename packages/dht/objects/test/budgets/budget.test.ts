@@ -1,5 +1,5 @@
-// One bucket and its penalty, the tally and the table of them: what they say at times of a clock
-// that the test holds.
+// Tests a budget's token bucket and its penalty, the sliding sum of a minute (the "tally"), and the
+// ledger of many budgets. The tests pass the time as an argument.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createPrng } from '@halley/basics'
@@ -10,7 +10,7 @@ import { Ledger, SlidingSum } from '../../src/budgets/ledger.ts'
 const TERMS = { size: 600, gain: 0.01, everyMs: 1 }
 const MINUTE = 60_000
 
-/** Runs dry at each of the times, and is full again before the next one. */
+/** A budget that has run dry at each of the times, and was full again before the next one. */
 function drained(...times: readonly number[]): Budget {
   const budget = new Budget(TERMS, 0)
   for (const at of times) assert.ok(budget.spend(601, at), `dry at ${at}`)
@@ -81,7 +81,7 @@ describe('a budget', () => {
     const owing = new Budget(TERMS, 0)
     owing.spend(1_000, 0)
     owing.spend(600 + 3_000 + 100, 2 * MINUTE)
-    // Ten minutes at half the gain, and the rest at all of it.
+    // The bucket refills at half its rate for ten minutes, and then at its full rate.
     assert.equal(owing.waitMs(2 * MINUTE + PENALTY_DECAY_MS), 100 / TERMS.gain + 1)
     assert.equal(owing.waitMs(2 * MINUTE + PENALTY_DECAY_MS + 10_001), 0)
   })

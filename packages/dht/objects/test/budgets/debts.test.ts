@@ -1,5 +1,5 @@
-// What is owed outlives the core, what an owner may do although a budget is used up, and what is
-// refused without a look.
+// Tests that overdrawn budgets (debts) survive a restart, what an object's owning node may do
+// although a budget is used up, and which requests are refused without reading the object.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Caller, encodeValue } from '@halley/model'
@@ -15,7 +15,7 @@ const ACTIVE = '{a1} a1=x!get.update.delete'
 const GET = { op: 'get', key: 'k' } as const
 const DELETE = { op: 'delete', key: 'k' } as const
 
-/** 8,025 µs. */
+/** The outcome of a handler that costs 8,025 µs. */
 const RAN = {
   ...{ ok: true, decision: 'keep', state: encodeValue({}), stateChanged: false },
   ...{ local: encodeValue({}), localChanged: false, deleteSelf: false, handlers: [] },
@@ -37,7 +37,7 @@ class Node {
     this.start()
   }
 
-  /** As after a `kill -9`. */
+  /** Starts a new core on the same disk, as after a `kill -9`. */
   start(): void {
     this.core = new Objects({
       self: 'A',

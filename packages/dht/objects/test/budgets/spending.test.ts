@@ -1,4 +1,4 @@
-// What handlers cost, and what the core refuses because of it.
+// Tests what handlers are charged, and which events the core refuses when a budget is used up.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Caller, encodeValue, type Usage } from '@halley/model'
@@ -64,10 +64,10 @@ describe('the price of an invocation', () => {
   }
 })
 
-/** Its handler keeps running. */
+/** Pass this as the usage of an event to leave its handler running. */
 const UNFINISHED: Partial<Usage> = {}
 
-/** A core whose turns are driven to their handlers, and on. */
+/** An objects core whose effects the test answers, so that each event runs to its end. */
 class Played {
   readonly effects: ObjectsEffect[] = []
   readonly core: Objects
@@ -85,7 +85,7 @@ class Played {
     })
   }
 
-  /** What comes of an event that finds this object, and whose handlers all use so much. */
+  /** Runs an event on this object, and returns its result. Each handler reports this usage. */
   event(
     request: TurnRequest,
     object: string,
@@ -123,7 +123,7 @@ class Played {
   }
 }
 
-/** 8,000 µs of steps beside the 25 or so of any invocation. */
+/** A usage that costs 8,000 µs, in addition to the 25 µs or so of any invocation. */
 const DEAR = { steps: 2_000_000 }
 const ACTIVE = '{a1} a1=x!get'
 const WRITABLE = '{a1} a1=x!get.update'
@@ -198,7 +198,7 @@ describe('the budgets of objects', () => {
     played.event(GET, ACTIVE, DEAR)
     assert.equal(played.event(GET, ACTIVE), 'BUDGET_EXCEEDED')
     assert.equal(played.event({ op: 'get', key: 'l' }, ACTIVE), 'ok')
-    // What was refused is so for a second without being read.
+    // A refusal is cached for a second, so let that pass.
     played.now += 1_001
     assert.equal(played.event(GET, '{a1} a1=x'), 'ok')
     assert.equal(played.event({ op: 'inspect', key: 'k' }, ACTIVE), 'ok')

@@ -1,3 +1,4 @@
+// Tests the plan for upgrading an instance to a new version of its class.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { removedWithFilter } from '../../../model/test/words.ts'

@@ -1,5 +1,5 @@
-// What a delete does, by what it meets: each version that it is about may veto, then one tombstone
-// supersedes them.
+// Tests deletes of different kinds of objects. Each version that the delete covers may refuse in
+// its onDelete. Then one tombstone supersedes them.
 import { describe, it } from 'node:test'
 import { rows } from '../support/rows.ts'
 import { scenario } from '../support/scenario.ts'

@@ -1,4 +1,4 @@
-// What a get does, by what it meets: each live version answers for itself.
+// Tests gets of different kinds of objects. Each live version answers for itself.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { decodeMessage, encodeMessage, NO_USAGE, RECORD_BYTES, SIBLINGS } from '@halley/model'

@@ -1,5 +1,5 @@
-// The life of an object, from its creation to its end: what this replica keeps for one life, the
-// next does not see.
+// Tests the incarnations ("lives") of a key. An incarnation lasts from an object's creation to its
+// deletion. The replica-local state (`local`) of one is hidden from the next.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
@@ -168,8 +168,8 @@ describe('what this replica keeps while two lives stand side by side', () => {
   } as const
 
   /**
-   * A get by which the version of life 1 changes itself and what is kept; then what the next get is
-   * shown of that.
+   * Runs a get in which the version of incarnation 1 changes its state and its `local`. Returns the
+   * `local` that the next get sees.
    */
   function nextSees(object: ObjectRecord): unknown {
     const effects: ObjectsEffect[] = []

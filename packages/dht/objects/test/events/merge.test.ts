@@ -1,5 +1,5 @@
-// onMerge, by what meets: versions of one code become one before the get or the update that met
-// them continues.
+// Tests when onMerge runs. Concurrent versions with the same code are merged before the get or the
+// update that found them continues.
 import { describe, it } from 'node:test'
 import { rows } from '../support/rows.ts'
 import { scenario } from '../support/scenario.ts'

@@ -1,5 +1,5 @@
-// What a put does, by what it meets: nothing, what is no longer there, a passive object, an active
-// one.
+// Tests puts at a free key, at a deleted or expired object, at a plain ("passive") value, and at an
+// object with code.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { encodeValue, HANDLER_CHARACTERS, HANDLERS } from '@halley/model'

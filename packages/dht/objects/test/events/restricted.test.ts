@@ -1,4 +1,5 @@
-// Gets that the node answers which was asked, though another one is the coordinator.
+// Tests the gets and puts that a node serves under a restriction, because it is not their
+// coordinator or has not read a quorum (src/events/restricted.ts).
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { EMPTY_RECORD } from '@halley/model'

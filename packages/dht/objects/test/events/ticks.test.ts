@@ -1,5 +1,5 @@
-// Ticks: what an object does when a timer of it is due, and what becomes of the timer. Rounds
-// through the core, one tick each.
+// Tests ticks: what an object does when one of its timers is due, and what becomes of the timer. A
+// "round" runs one event through the core.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
@@ -23,7 +23,7 @@ import type { TurnRequest } from '../../src/turns/turn-request.ts'
 const QUORUM = { n: 3, r: 2, w: 2 }
 const OPTIONS = { ...OBJECTS_DEFAULTS, timerLeastMs: 10, timerEveryMs: 600 }
 
-/** What one event of an object came to. */
+/** The results of one event. */
 interface Round {
   readonly invocations: readonly Invocation[]
   readonly commit?: Commit
@@ -34,7 +34,10 @@ interface Round {
 
 type Handler = (invocation: Invocation) => Partial<Succeeded> | string
 
-/** Runs one event at 1,000 on what is there. A handler that returns text fails with that code. */
+/**
+ * Runs one event on the given object, at the time 1,000. A handler that returns text fails with
+ * that code.
+ */
 function round(
   request: TurnRequest,
   there: ObjectRecord,

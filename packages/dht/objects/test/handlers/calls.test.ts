@@ -1,4 +1,5 @@
-// Handlers that wait for what they asked of the network: as traces.
+// Tests handlers that wait for network calls. The notation of the traces is in
+// ../support/scenario.ts.
 import { describe, it } from 'node:test'
 import { scenario } from '../support/scenario.ts'
 

@@ -1,3 +1,4 @@
+// Tests which misspelt names of handlers and options make new code invalid.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { misspeltCode, misspeltHandler } from '../../src/handlers/misspelt-code.ts'

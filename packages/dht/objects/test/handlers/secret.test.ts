@@ -1,4 +1,5 @@
-// The seed of handlers' randomness: not to be worked out from what others know of an event.
+// Tests that the seed of a handler's randomness cannot be derived from what others know of its
+// event.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { record } from '../../../model/test/words.ts'
@@ -7,7 +8,7 @@ import { Seeds } from '../../src/handlers/seeds.ts'
 import { Objects } from '../../src/objects.ts'
 import { OBJECTS_DEFAULTS } from '../../src/options.ts'
 
-/** The seed of the first get that a node with this secret runs, at 1,000. */
+/** The seed of the first get that a node with this secret runs, at the time 1,000. */
 function seedOf(secret: string): string {
   const effects: ObjectsEffect[] = []
   const core = new Objects({

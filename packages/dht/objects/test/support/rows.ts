@@ -11,11 +11,13 @@ export interface Row {
   readonly meets: string
   /** `put x → keep x`: what a handler is asked, and what it decides. */
   readonly asks?: readonly string[]
-  /** `permit → commit …` where leave has to be asked for before. */
+  /**
+   * The commit or the response. It reads `permit → commit …` if the write needs permission first.
+   */
   readonly ends: string
 }
 
-/** One test a row. */
+/** Registers one test for each row. */
 export function rows(table: readonly Row[]): void {
   for (const row of table) {
     it(row.it, () => {

@@ -6,7 +6,7 @@
 //   > reconciled 1 {a1} a1=x!update     the quorum's answer: an object whose code defines onUpdate
 //     invoke 1 update x, incoming y
 //   > finished 1 keep y               what the handler decided
-//     permit 1                          the put has not named x: does its asker still wait?
+//     permit 1                          asks the client's node for permission to write
 //   > permitted 1 yes
 //     commit 1 [y over a1] as 3.2.2
 //   > committed 1 {a2} a2=y as a2

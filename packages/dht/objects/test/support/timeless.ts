@@ -1,4 +1,4 @@
-// What a scene says of time where no timer plays a part.
+// The facts about time that an event needs, for tests in which no timer plays a part.
 import { OBJECTS_DEFAULTS } from '../../src/options.ts'
 
 /** No tick was done, and timers that are set begin at 100. */

@@ -1,5 +1,6 @@
-// Turns that may not continue, as traces: the client has seen more than anybody in reach, or waits
-// no more.
+// Tests turns that must not continue: the client has seen versions that no reachable replica knows,
+// or it has stopped waiting, so that permission to write ("leave") is denied. The notation of the
+// traces is in ../support/scenario.ts.
 import { describe, it } from 'node:test'
 import { scenario } from '../support/scenario.ts'
 

@@ -1,4 +1,5 @@
-// The gates themselves: who is inside, who waits, how many may, and what they learn of each other.
+// Tests the lock of each object (its gate): which turn holds it, which ones wait, how many may
+// wait, and how waiting turns learn that the object has changed.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'
@@ -73,7 +74,8 @@ it('mailboxes: whoever wants in gets in, one at a time, first come first served'
           if (reading.length + line.length < 5) reading.push(next++)
         }
         if (step === 'enter' && reading.length > 0) {
-          // The newest comes first to the gate: order there is what counts.
+          // The newest turn reaches the gate first. The order at the gate counts, not that of
+          // arrival.
           const turn = reading.pop() as number
           line.push(turn)
           assert.equal(gates.enter('k', turn), line.length === 1)

@@ -87,7 +87,8 @@ function play(start: string, list: readonly Move[]): void {
   assert.equal(core.size, 0)
 }
 
-// `how` below 2 is bad news; the rest are good news of several kinds.
+// Answers an effect. With `how` below 2 the answer is a failure; higher values choose a kind of
+// success.
 function answerTo(
   core: Objects,
   effect: ObjectsEffect,

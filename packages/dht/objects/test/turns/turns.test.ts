@@ -1,4 +1,6 @@
-// Turns as traces: one at a time per object, refreshed after a change, bounded in number.
+// Tests that an object runs one turn at a time, that a waiting turn reads the object again after a
+// change, and that the number of turns is limited. The notation of the traces is in
+// ../support/scenario.ts.
 import { describe, it } from 'node:test'
 import { scenario } from '../support/scenario.ts'
 
