@@ -163,11 +163,11 @@ function contentAfter(
   const isOneShot = version.timers?.some(
     ({ name, every }) => name === tick.name && every === undefined
   )
-  const noted = isOneShot &&
-    !isOrdered(facts.key) && {
-      requests: digestOfRequests([version.requests, `${tick.due} ${tick.name}`])
-    }
-  const state = outcome.stateChanged ? { state: outcome.state, writtenAt: now, ...noted } : {}
+  const needsDigest = isOneShot === true && !isOrdered(facts.key)
+  const digest = needsDigest
+    ? { requests: digestOfRequests([version.requests, `${tick.due} ${tick.name}`]) }
+    : {}
+  const state = outcome.stateChanged ? { state: outcome.state, writtenAt: now, ...digest } : {}
   return { content: { ...contentWithoutTimers(version, tick), ...schedule, ...state } }
 }
 
