@@ -1,6 +1,6 @@
 // What the sandbox adapter (evaluate.ts) gets from the node on which it runs handlers.
 import type { Logs, Operators } from '@halley/local-client'
-import type { Coordinate, } from '@halley/model'
+import type { Coordinate } from '@halley/model'
 import type { GetCache } from '../caches/get-cache.ts'
 import type { NodeAddresses } from './calls.ts'
 import type { HeldLog } from './held-log.ts'
