@@ -113,11 +113,10 @@ export class Host {
   gone = false
   /** Whether the node has left the ring and stopped. */
   left = false
-  /**
-   * Set when its operator asks the node to leave for good: how many copies and group memberships it
-   * could not hand over.
-   */
-  notHandedOver: number | undefined
+  /** Whether the operator has asked the node to leave for good (`World.depart`) since its start. */
+  isAskedToLeave = false
+  /** How many copies and group memberships the node could not hand over, when asked to leave. */
+  notHandedOver = 0
   readonly #init: HostInit
   #earlierWays: readonly Way[] = []
   #stalledUntil: Millis = 0
@@ -159,7 +158,10 @@ export class Host {
     return this.options.isVisitor === true
   }
 
-  /** What the node says of itself in a greeting. */
+  /**
+   * What the node tells a new peer: `empty` if it holds no keys, `late` if it joined after its
+   * neighbours already held copies, and otherwise nothing.
+   */
   get greetsAs(): 'empty' | 'late' | undefined {
     if (this.disk.state.keys === 0) return 'empty'
     return this.node?.standing?.isLate ? 'late' : undefined
@@ -192,6 +194,7 @@ export class Host {
     return this.reading + (this.node?.clockAhead?.(clock.steady(agenda.now), this.reading) ?? 0)
   }
 
+  /** The time that topics use. See `Simulation` in ../scenario.ts. */
   get topicTime(): Millis {
     const { agenda, clock } = this.#init
     return (
@@ -199,6 +202,7 @@ export class Host {
     )
   }
 
+  /** The time that classes use. See `Simulation` in ../scenario.ts. */
   get majorityTime(): Millis {
     const { agenda, clock } = this.#init
     return (
@@ -213,7 +217,8 @@ export class Host {
     if (this.isUp || this.gone || this.left) return
     this.life++
     this.startedAt = this.steady
-    this.notHandedOver = undefined
+    this.isAskedToLeave = false
+    this.notHandedOver = 0
     const drawn = boot()
     const actor = actorOfStart(database, drawn)
     this.node = build({
@@ -242,6 +247,7 @@ export class Host {
     this.#readIndex()
   }
 
+  /** Tells the node who should create the Raft groups. Called again when that changes. */
   feedCreationFacts(): void {
     this.take({ type: 'order.creationFacts', ...this.#init.creationFacts() })
   }
@@ -277,8 +283,8 @@ export class Host {
     })
   }
 
-  /** Ends the node as `kill -9` does. With `forGood`, the disk is lost as well. */
-  crash(forGood = false): void {
+  /** Ends the node as `kill -9` does. With `losesDisk`, it can never start again. */
+  crash(losesDisk = false): void {
     const { id, trace } = this.#init
     this.#earlierWays = this.ways
     // The protocol levels of the peers survive, because a real node stores them within half a
@@ -292,7 +298,7 @@ export class Host {
     this.#wakesAt = Number.POSITIVE_INFINITY
     for (const hang of Object.values(this.hangs)) hang.dropWaiting()
     trace.add(id, { type: 'crashed', lostStores: this.disk.crash() })
-    if (!forGood) return
+    if (!losesDisk) return
     this.gone = true
     trace.add(id, { type: 'gone' })
   }
@@ -383,6 +389,7 @@ export class Host {
     this.#whenFree(() => this.#wake())
   }
 
+  /** Runs one step of the cores, and executes its effects. A node that throws is crashed. */
   #step(input: Input): void {
     const { id, agenda, clock, trace } = this.#init
     if (this.node === undefined) return
@@ -414,7 +421,8 @@ export class Host {
     })
   }
 
-  // There is one wake-up at a time. If it comes too early, it arranges the next one.
+  // Schedules a wake-up for the node's deadline. Only the earliest wake-up is kept. If it comes too
+  // early, it arranges the next one.
   #arrangeWaking(): void {
     const deadline = this.#deadline
     if (deadline === undefined) return
@@ -430,6 +438,7 @@ export class Host {
     this.after(at - agenda.now, () => this.#whenFree(wakeUp))
   }
 
+  /** Gives the node `time.reached`, if its deadline has come. */
   #wake(): void {
     this.cpu?.beforeTimeouts?.()
     const { id, agenda, clock, trace } = this.#init

@@ -229,7 +229,8 @@ export class World {
     const host = new Host({
       id,
       database: sha256(`actor of ${id}`).slice(0, 16),
-      // Far apart, and yet short enough to be read in a trace.
+      // The first message id of each start. The ids of two starts are far apart, so that an answer
+      // from before a crash matches no new request. They are still short enough to read in a trace.
       boot: () => 10_000 * boots.below(100_000),
       options: options === undefined ? node : { ...node, ...options },
       address,
@@ -248,7 +249,7 @@ export class World {
     })
     this.hosts.set(id, host)
     if (agenda.now > 0 && this.hosts.size > 1) this.#strangers.add(id)
-    // The first node is not alone any more.
+    // With the second node, the first one is told that it is not alone any more.
     if (this.hosts.size === 2) this.hosts.values().next().value?.feedCreationFacts()
     if (behindNat) this.links.nat.hide(id)
     if (delayMs !== undefined) this.links.delay(id, delayMs)
@@ -256,7 +257,7 @@ export class World {
     this.start(id, contacts)
   }
 
-  /** @param contacts the nodes that it dials first */
+  /** Starts a node that is down, on its disk. @param contacts the nodes that it dials first */
   start(id: NodeId, contacts = this.overlay.contacts(id)): void {
     const host = this.host(id)
     if (host.isUp || host.gone || host.left) return
@@ -274,10 +275,11 @@ export class World {
     if (this.#options.node.placement === 'xor') this.#neighbours.watch(host)
   }
 
-  crash(id: NodeId, forGood = false): void {
+  /** Ends a running node as `kill -9` does. With `losesDisk`, it can never start again. */
+  crash(id: NodeId, losesDisk = false): void {
     const host = this.host(id)
     if (!host.isUp) return
-    host.crash(forGood)
+    host.crash(losesDisk)
     this.links.nat.ended(id)
     this.presence.ended(id)
     this.#broken(id)
@@ -286,11 +288,11 @@ export class World {
   /**
    * Ends the node after it has closed its connections, so that its peers need no timeout to notice.
    */
-  close(id: NodeId, forGood: boolean): void {
+  close(id: NodeId, losesDisk: boolean): void {
     const peers = this.presence
       .peersOf(id)
       .map((peer) => [peer, this.#roundTrip(id, peer)] as const)
-    this.crash(id, forGood)
+    this.crash(id, losesDisk)
     for (const [peer, took] of peers)
       if (took !== undefined) this.agenda.after(took / 2, () => this.presence.broke(id, peer))
   }
@@ -306,22 +308,30 @@ export class World {
   }
 
   /**
-   * The node hands over what it holds, closes its connections, and never returns.
-   * @param forGood its operator has asked for that, and keeps the disk if the handover fails
+   * Makes the node hand over what it holds. It then closes its connections (`#handedOver`).
+   * @param isRequested its operator has asked it to leave for good. Otherwise it merely stops, as a
+   *   stranger's node on an open network does, and the simulation never starts it again.
    */
-  depart(id: NodeId, forGood = false): void {
+  depart(id: NodeId, isRequested = false): void {
     const host = this.host(id)
-    if (forGood) host.notHandedOver = 0
-    host.take({ type: 'placement.leave', forGood })
+    if (isRequested) {
+      host.isAskedToLeave = true
+      host.notHandedOver = 0
+    }
+    host.take({ type: 'placement.leave', forGood: isRequested })
   }
 
   /**
-   * The disk is lost with the node, unless its operator has asked for the departure and `left`
-   * copies could not be handed over.
+   * Ends a departure. The disk is discarded, so the node never returns. The exception is a
+   * departure that the operator has requested, and that has failed: `left`, the number of copies
+   * and group memberships that no other node has taken, is above 0. The node can then restart.
    */
   #handedOver(host: Host, left: number): void {
-    if (host.notHandedOver !== undefined) host.notHandedOver = left
-    this.agenda.after(CLOSING_MS, () => this.close(host.id, !host.notHandedOver))
+    if (host.isAskedToLeave) host.notHandedOver = left
+    this.agenda.after(CLOSING_MS, () => {
+      const losesDisk = host.notHandedOver === 0
+      this.close(host.id, losesDisk)
+    })
   }
 
   /**
@@ -418,6 +428,7 @@ export class World {
     return host
   }
 
+  /** Executes one effect of a node's cores, and later gives the node the outcome as an input. */
   #perform(host: Host, effect: Effect): void {
     const { life, disk } = host
     const answer = (input: Input): void => host.answer(life, input)
@@ -468,6 +479,8 @@ export class World {
           answerSoon({ type: 'order.class', id: effect.id, result })
         return this.outside.findClass(host.id, effect.key, found, effect.query)
       }
+      // A send has failed for good. As in the real driver, that goes to the sender's log as a
+      // rejected `answer` event. It belongs to no turn, so the 0 is only a placeholder.
       case 'order.undelivered':
         return this.#sandbox.perform(host, {
           ...effect,
@@ -533,8 +546,8 @@ export class World {
   }
 
   /**
-   * What a node knows about who creates the Raft groups: the first node, which generated the
-   * cluster's id. It forgets that if its disk is replaced.
+   * What a node knows about who should create the Raft groups. That is the first node, which has
+   * generated the cluster's id. The first node itself forgets this if its disk is replaced.
    */
   #creationFactsAt(id: NodeId): CreationFacts {
     if (this.#strangers.has(id)) return { isAlone: true }
@@ -544,14 +557,15 @@ export class World {
   }
 
   /**
-   * Whether the node knows the cluster's id. If only `#strangers` are left, they agree on an id of
-   * their own.
+   * Whether the node knows the cluster's id, and so can pass it on. A stranger (`#strangers`) does
+   * not. But if all other nodes are gone, the strangers agree on an id of their own.
    */
   #hasClusterId(id: NodeId): boolean {
-    const isMember = ({ id, gone }: Host): boolean => !gone && !this.#strangers.has(id)
-    return !this.#strangers.has(id) || ![...this.hosts.values()].some(isMember)
+    if (!this.#strangers.has(id)) return true
+    return this.hosts.values().every((other) => other.gone || this.#strangers.has(other.id))
   }
 
+  /** Tells all who wait for an answer from the node that it has stopped. */
   #broken(node: NodeId): void {
     this.#calls.broken(node)
     this.#watchers.broken(node)
@@ -605,6 +619,7 @@ export class World {
     host.take({ type: 'message.received', from, message })
   }
 
+  /** Looks up a key's preference list for the node. */
   #locate(host: Host, { key, ...options }: Effect & { type: 'placement.find' }): void {
     const { life, id } = host
     const began = this.agenda.now
@@ -617,6 +632,7 @@ export class World {
     )
   }
 
+  /** Draws the time of a round trip. Undefined if `from` cannot reach `to`. */
   #roundTrip(from: NodeId, to: NodeId): Millis | undefined {
     const { links, hosts } = this
     if (hosts.get(to)?.isUp !== true || !links.isIntact(from, to) || !links.nat.passes(from, to))
@@ -649,7 +665,6 @@ function profileOf(prng: Prng): RingStart['profile'] {
   return { weight, ...(zones === 0 ? {} : { zone: `z${prng.below(zones)}` }), addresses: [] }
 }
 
-/** The input that tells a node the outcome of a load. */
 function loaded(key: Key, found: Copy | Unreadable, disk: Disk): Input {
   if (typeof found !== 'string') return { type: 'storage.loaded', key, copy: found }
   const mark = disk.index.markOf(key)
@@ -662,7 +677,6 @@ function loaded(key: Key, found: Copy | Unreadable, disk: Disk): Input {
   }
 }
 
-/** The input that tells a node the outcome of a store. */
 function written(id: number, durable: boolean): Input {
   if (durable) return { type: 'storage.written', id }
   return {
