@@ -1,6 +1,6 @@
 // A visitor can choose numbers that collide in V8's hash tables, which then take quadratic time. So
-// on no way through a node may the numeric keys of a large Map or Set enter such a table on the
-// main thread. This test counts them.
+// the numeric keys of a large Map or Set must never enter such a table on the main thread,
+// whichever kind of request carries them. This test counts them.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

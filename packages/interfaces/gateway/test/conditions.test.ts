@@ -110,7 +110,8 @@ test('puts and deletes pass their conditions, without tags of other objects', as
       key: 'k',
       options: { address: '127.0.0.1', ...conditions }
     })
-    // Node would write the headers in the encoding of a text.
+    // The body is a Buffer. With a string, Node's client would write the headers in the body's
+    // encoding, UTF-8, instead of Latin-1.
     const body = Buffer.from('{"value":1}')
     await ask('PUT', '/v1/objects/k', { headers: { ...headers, ...JSON_BODY }, body })
     const options = { address: '127.0.0.1', value: 1, ...conditions }

@@ -1,5 +1,6 @@
-// Connections that clients keep: nobody's request goes into one that is being closed, and none
-// keeps others out.
+// Connections that clients keep open. The gateway keeps an idle one longer than proxies do, so that
+// they send no request into a connection that is closing. Idle connections never keep new clients
+// out.
 import assert from 'node:assert/strict'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'

@@ -45,7 +45,8 @@ test('the last hour is kept in steps of ten seconds', () => {
   assert.deepEqual(requests, [10, 0])
   assert.deepEqual(failed, [0.2, 0])
   assert.deepEqual(runs, [0, 0])
-  // The end of a bucket, which is a quarter above the truth at most.
+  // A percentile is given as the upper bound of its histogram bucket, which is at most 25 % too
+  // high.
   const [median = 0, slow = 0] = [medianMs?.[0], slowMs?.[0]] as number[]
   assert.ok(median >= 50 && median < 63, `${median}`)
   assert.ok(slow >= 99 && slow < 125, `${slow}`)

@@ -11,7 +11,10 @@ interface Flood {
    * From the start of one request to that of the next. Default: as fast as the node serves them.
    */
   readonly everyMs?: number
-  /** Makes a light request on a connection of its own, all the time. */
+  /**
+   * The address of another client, which makes a light request every 100 ms on a connection of its
+   * own. The flood comes from 'eve'.
+   */
   readonly other?: string | undefined
 }
 

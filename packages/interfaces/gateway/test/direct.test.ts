@@ -1,5 +1,6 @@
-// The usual requests go straight to the driver. A copy of a node has no such way, so a gateway on
-// the copy shows what the answers have to be.
+// The gateway sends the usual requests straight to the node's driver (../src/routes/direct.ts). A
+// shallow copy of a node, `{ ...node }`, lacks that shortcut. So a gateway on the copy goes through
+// the public methods, and shows what the answers have to be.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'

@@ -1,3 +1,5 @@
+// How errors become HTTP answers (../src/errors): the status of each error code, faults of the
+// node, and unknown paths and methods.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { HalleyError } from 'halley'

@@ -133,7 +133,10 @@ export type Asked =
       options: { readonly ifAbsent?: boolean } | undefined
     }
 
-/** Answers for the next calls; each may throw, or take its time. */
+/**
+ * A test chooses the answers by replacing the members whose names end in "ing", such as `getting`.
+ * Each may throw, or take its time.
+ */
 export class FakeNode implements HalleyNode {
   declare readonly topics: HalleyNode['topics']
   #ordered: (FakeNode & HalleyNode['ordered']) | undefined
@@ -224,7 +227,7 @@ export class FakeNode implements HalleyNode {
 
   readonly id = 'nodeA'
   readonly asked: Asked[] = []
-  /** The names of the requests for logs, which `asked` lacks. */
+  /** The options that identify each request in the logs. They are left out of `asked`. */
   readonly names: Pick<GetOptions, 'requestId' | 'traced'>[] = []
   putting: () => Promise<WriteResult> = async () => WRITTEN
   getting: () => Promise<GetResult> = async () => GOT

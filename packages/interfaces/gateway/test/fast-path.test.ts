@@ -1,3 +1,5 @@
+// The fast path (../src/adapters/fast-path.ts) serves simple gets and puts without fastify. These
+// tests check when it is taken, and that its answers, guards and order of requests equal fastify's.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
@@ -48,7 +50,7 @@ function isWhole(text: string): boolean {
   )
 }
 
-/** Without what is new in each answer. */
+/** Removes the values that differ in each answer, the request id and the date. */
 function lasting(answer: string): string {
   return answer.replace(/(x-request-id|Date): .*/g, '$1')
 }

@@ -232,7 +232,8 @@ test('pages of an allowed origin are served, and may read the answers', async (t
     })
     assert.deepEqual([status, headers['access-control-allow-origin']], [403, undefined], other)
   }
-  // An allowed page, too, must not use a name that its owner made to lead here.
+  // Even an allowed page must not reach the node under a foreign host name that resolves to it (DNS
+  // rebinding).
   const rebound = await ask('GET', '/v1/objects/k', { headers: { ...page, host: 'app.example' } })
   assert.equal(rebound.json.error.code, 'HOST_FOREIGN')
   assert.equal(node.asked.length, 1)

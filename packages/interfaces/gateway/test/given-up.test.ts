@@ -1,3 +1,4 @@
+// The gateway drops a write whose client has disconnected while the node's process was paused.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import test from 'node:test'

@@ -1,3 +1,5 @@
+// What the gateway tells load balancers and monitors: readiness, `Retry-After`, and the metrics of
+// requests and connections.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { HalleyError } from 'halley'

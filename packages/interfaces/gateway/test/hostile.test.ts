@@ -1,3 +1,5 @@
+// Malformed requests are refused with a reason: bodies, paths, parameters, headers, and bytes that
+// are not HTTP.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { GATEWAY_LIMITS } from '../src/limits.ts'

@@ -1,3 +1,4 @@
+// The metrics of the event loop's lag (../src/monitoring/lag.ts).
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { LoadMeter } from '@halley/clock'

@@ -9,11 +9,15 @@ import { Listener } from '../src/connections/listener.ts'
 import { GOT } from './fake-node.ts'
 import { ask as askAt, served } from './served.ts'
 
+/** Counts the sockets that listen at the address. `0100007F` is 127.0.0.1, and `0A` is LISTEN. */
 function socketsAt(port: number, hostInHex = '0100007F'): number {
   const listening = `${hostInHex}:${port.toString(16).toUpperCase().padStart(4, '0')} 00000000:0000 0A`
   return readFileSync('/proc/net/tcp', 'utf8').split(listening).length - 1
 }
 
+/**
+ * Starts a gateway, and blocks the event loop while a client connects. Waits for the new sockets.
+ */
 async function afterStall(t: TestContext) {
   const { node, gateway, ask } = await served(t)
   const port = Number(new URL(gateway.url).port)

@@ -1,3 +1,5 @@
+// The routes of /v1/objects, on a fake node: what a request passes to the node, and how the node's
+// result is answered.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { HalleyError } from 'halley'

@@ -1,3 +1,4 @@
+// The routes for operators, on a fake node: status, peers, lookup, hints and metrics.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { COUNTERS } from 'halley/internal'

@@ -1,4 +1,4 @@
-// Real nodes that are short of CPU. interfaces/gateway/test/request-queue.test.ts has the rules of
+// Real nodes that are short of CPU. request-queue.test.ts has the rules of
 // the queue.
 import assert from 'node:assert/strict'
 import { Agent } from 'node:http'

@@ -42,7 +42,10 @@ async function publish(
   return missing.length
 }
 
-/** `fetch` would normalize the path, and decompress the body. */
+/**
+ * Sends the path as it is, and returns the raw body. `fetch` would normalize the path, and
+ * decompress the body.
+ */
 async function get(url: string | undefined, path: string, headers = {}, method = 'GET') {
   const [response] = await once(request(url!, { path, headers, method }).end(), 'response')
   const body = await buffer(response)

@@ -1,3 +1,4 @@
+// The route /v1/repair, on a fake node.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { JSON_BODY, served } from './served.ts'

@@ -1,3 +1,4 @@
+// The routes that show the ring and make a member leave it, and the ring's metrics, on a fake node.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { HalleyError, type RingView } from 'halley'

@@ -1,3 +1,4 @@
+// How a gateway stops without cutting off open requests, and how it fails if it cannot listen.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { Agent, request } from 'node:http'
@@ -9,8 +10,8 @@ import { FakeNode, GOT } from './fake-node.ts'
 import { ask, connected, type Served, served } from './served.ts'
 
 /**
- * A gateway that no timeout helps to stop. Its stop ends only if it closes each connection by
- * itself.
+ * Starts a gateway whose timeouts are longer than the test waits. Its stop ends only if it closes
+ * each connection by itself.
  */
 function servedPatiently(t: TestContext): Promise<Served> {
   for (const limit of ['graceMs', 'keepAliveMs'] as const)

@@ -18,7 +18,7 @@ const ALONE = { n: 1, r: 1, w: 1, workers: 0 }
 
 test('the database stops growing under a copy that is not read, and the copy is whole when it is', async (t) => {
   const running: { stop(): Promise<unknown> }[] = []
-  // Before the folder's own hook, which removes it.
+  // Hooks run in order, so this one stops everything before `temporaryFolder` removes the folder.
   t.after(async () => {
     for (const one of running.toReversed()) await one.stop()
   })

@@ -47,6 +47,8 @@ test('a visitor reaches only the methods of its classes, over HTTP and WebSocket
     const [http, ws] = await codesOf('page', method, at)
     if (http !== 'RIGHT_MISSING' || !/^(RIGHT_MISSING|ROUTE_UNKNOWN)$/.test(ws))
       allowed.push(`${method} ${at} ${http} ${ws}`)
+    // A HEAD request must be refused like its GET. The pattern skips watches, and the GET routes
+    // that a visitor may use (listed below).
     if (method === 'GET' && !/watch|:method|:function|hello|user|:id$/.test(path))
       assert.equal((await ask('HEAD', at, { headers: bearer('page') })).status, 403, at)
   }

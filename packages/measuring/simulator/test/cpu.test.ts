@@ -1,3 +1,4 @@
+// The simulated CPU of a node (../src/world/cpu.ts), which makes inputs wait for earlier work.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Agenda } from '../src/world/agenda.ts'

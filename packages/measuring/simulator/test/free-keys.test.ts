@@ -1,5 +1,5 @@
-// What it costs to learn that a key is free in a young network, and that the saving never makes a
-// taken key look free.
+// How much it costs to learn that a key has no object (is "free") in a young network. The shortcuts
+// that make this cheap must never report an existing object as not found.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type ClientRequest, encodeValue } from '@halley/model'

@@ -1,5 +1,5 @@
-// Ordered objects grow with the cluster: whole nodes spread the groups and their load, and come to
-// rest.
+// Ordered objects scale with the cluster. Complete nodes, with all their cores, spread the Raft
+// groups and their load, and then stop moving them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { forReleaseIf } from '../../../../test/support/release.ts'

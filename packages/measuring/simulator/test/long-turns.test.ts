@@ -1,6 +1,6 @@
 // The driver lets the Raft groups send and write only at the end of a turn of the event loop. In
-// the world, each input is a turn. Here turns take milliseconds, so they have many inputs, and
-// crashes and pauses strike in the middle of them.
+// the simulator, each input is normally a turn of its own. Here turns take milliseconds, so they
+// have many inputs, and crashes and pauses strike in the middle of them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng } from '@halley/basics'

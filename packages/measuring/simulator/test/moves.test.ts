@@ -24,6 +24,7 @@ interface Filled {
   readonly keys: readonly Key[]
 }
 
+/** A cluster of four nodes that has stored `count` small objects. */
 function filled(count: number, options: Partial<NodeOptions>, build?: Build): Filled {
   const simulation = createSimulation({ nodes: OLD, latencyMs: 25, options, bytes: false }, build)
   const keys = Array.from({ length: count }, (_, at) => `key ${at}`)
@@ -68,6 +69,7 @@ function settle(
   return simulation.events.slice(from)
 }
 
+/** Asserts that 3,000 copies a second are stored and dropped, and that each is sent about once. */
 function assertFastAndOnce(t: TestContext, what: string, events: Simulation['events']): void {
   const stores = events.filter((event) => event.type === 'stored')
   const gains = stores.filter(({ record }) => record !== undefined)

@@ -6,7 +6,7 @@ import { WAYS } from '../src/cli/report.ts'
 import { survivorsOf } from './mutations/search.ts'
 import { BYSTANDERS, MERGES, MUTATIONS, OPEN_NETWORK } from './mutations/table.ts'
 
-/** The faults of the ways of a request. */
+/** The faults that lie on only one of the routes ("ways") that a request can take. */
 const SAMPLE = MUTATIONS.filter(({ way }) => way !== undefined)
 
 test('each way of a request has a planted fault', () => {

@@ -1,4 +1,4 @@
-// The scripted open worlds keep their promises.
+// Runs the scripted worlds of open-worlds.ts without planted faults. None may throw.
 import { test } from 'node:test'
 import { OPEN_WORLDS } from './open-worlds.ts'
 

@@ -1,7 +1,7 @@
 // Scripted worlds of an open network, one for each of its defences. Drawn plans seldom reach these:
-// they are too short for probation and tenures, and their nodes do not lie about guarded objects or
-// groups. Each world throws if its promise is broken, and catches planted faults
-// (mutations/table.ts).
+// they are too short for the rules that depend on how long a node has been there (probation and
+// tenures), and their nodes do not lie about guarded objects or groups. Each world throws if its
+// promise is broken, and catches planted faults (mutations/table.ts).
 import assert from 'node:assert/strict'
 import {
   decodeValue,
@@ -22,7 +22,7 @@ const KEYS = Array.from({ length: 20 }, (_, at) => `key ${at}`)
 const GENUINE = { by: 'owner' }
 const FORGED = { by: 'stranger' }
 
-/** Its onUpdate refuses every change. */
+/** Code that guards an object: its onUpdate refuses every change. */
 const GUARD = JSON.stringify({ program: 'stubborn' })
 
 /**
@@ -103,6 +103,7 @@ class OpenWorld {
 }
 
 const GROUP_KEY = orderedKey(KEY)
+/** The incarnation of the object, as guessed by a stranger who has never held a copy. */
 const GUESSED = { born: '0123456789abcdef' }
 
 /** All homes of the key have crashed together, and the overlay has forgotten them. */
@@ -163,7 +164,7 @@ export const OPEN_WORLDS: Readonly<Record<string, () => void>> = {
       const rival = { ...forged, dot, writtenAt: forged.writtenAt + skew }
       const record = { context: { [dot.actor]: dot.counter }, siblings: [rival] }
       world.insist(homes[0]!, homes.slice(1), { type: 'write', id: 1, key: KEY, record })
-      // The last response stands for the object.
+      // A get returns both siblings. The last one counts as the object's value.
       for (const node of [...homes, ...others])
         assert.deepEqual(world.get(node, KEY), [FORGED, GENUINE])
     }

@@ -1,5 +1,5 @@
-// The check of hints on written traces, because few runs prune an entry of a vector and then get it
-// back from an outdated copy.
+// Tests the checker of hints on hand-written traces, because few runs prune an entry of a vector
+// and then get it back from an outdated copy.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { NodeId, Sibling, VersionVector } from '@halley/model'
@@ -23,7 +23,8 @@ function stored(node: NodeId, context: VersionVector): EventOf<'stored'> {
 }
 
 /**
- * How many violations there are if the stand-in drops its hint while the two have these vectors.
+ * How many violations there are if the stand-in drops its hint while it and the home have these
+ * version vectors.
  */
 function violationsWith(standIn: VersionVector, home: VersionVector): number {
   const plan = planOf('1', { fair: true })

@@ -1,5 +1,6 @@
-// A node that returns after the grace time sets aside the copies that a witness denies, and no
-// others.
+// A node that was away for longer than tombstones are kept (the grace time) may hold copies of
+// deleted objects. It sets aside the copies that a witness denies, and no others. A witness is a
+// replica that would know the object if it still existed (dht/replication/src/repair/survey.ts).
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { encodeValue } from '@halley/model'

@@ -1,5 +1,5 @@
-// Visitors of an open network take nothing along, however they go. Each defence is also removed
-// once, to show that these runs need it.
+// An open network loses no data when short-lived nodes ("visitors" here) join and then go, whether
+// they stop or crash. Each defence is also removed once, to show that these runs need it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
@@ -126,7 +126,10 @@ for (const [name, plan] of Object.entries({
       }
     )
 
-/** A node whose standing is changed. */
+/**
+ * Builds a node with a planted fault: `fault` replaces members of `node.standing`, which tells how
+ * far the node trusts new peers with data.
+ */
 const planted =
   (fault: object): Build =>
   (init) => {

@@ -1,6 +1,10 @@
-// A seeded world for the lease on the catalog: nodes serve calls and deploy, while they are cut
-// off, paused, suspended and restarted, and their clocks drift and jump. The catalog itself is a
-// linearizable counter here; the worlds of `--ordered` check that Raft provides one.
+// A seeded world for lease.test.ts. The catalog lists the deployed classes. Each node uses its copy
+// of it under a lease, which it renews by reading the catalog (a "check"). The rules are in
+// ordered/class-model/src/lease.ts.
+//
+// Nodes serve calls and deploy classes, while they are cut off, paused, suspended and restarted,
+// and their clocks drift and jump. The catalog itself is a linearizable counter here; the worlds of
+// `--ordered` check that Raft provides one.
 
 import { createPrng, type Millis, type Prng } from '@halley/basics'
 import type { Lease, LeaseEffect, LeaseInit, LeaseTime, Spreading } from '@halley/class-model'
@@ -42,6 +46,7 @@ class World implements Result {
   readonly hosts: Host[]
   readonly prng: Prng
   readonly build: Build
+  /** The catalog's current revision. */
   stored = 1
   /** The highest revision whose deploy has returned. */
   promised = 1

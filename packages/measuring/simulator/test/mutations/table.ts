@@ -3,7 +3,10 @@
 import type { Way } from '@halley/node/cores'
 
 export interface Mutation {
-  /** The way of a request that the fault lies on, if it lies on only one. */
+  /**
+   * Set if the fault lies on only one of the routes that a request can take (`Way` in
+   * dht/request-path/src/request/plan.ts).
+   */
   readonly way?: Way
   /**
    * What the seeds begin with. Default: `o` for a fault in the package `order`, otherwise nothing.
@@ -24,7 +27,7 @@ export interface Mutation {
 
 /**
  * A seed, or the name of a plan in ../../seeds or of a world in ../open-worlds.ts. Most plans are
- * cheaper, and a change of the product seldom moves them.
+ * cheaper than a seed, and more likely to still catch the fault after the product has changed.
  */
 export type Run = number | string
 
