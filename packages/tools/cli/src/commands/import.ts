@@ -42,11 +42,13 @@ export function addImport(program: Command, terminal: Terminal): void {
       async (file: string, keys: readonly string[] = [], options: StoreOptions & SaveOptions) => {
         const selection = { keys, ordered: options.ordered }
         const read = (part: Selection = selection) => readExport(file, part, () => {})
+        // What a first pass finds in the file. Undefined for a pipe, which can be read only once.
         const contents = (await isStream(file)) ? undefined : new Contents()
         const warn = (text: string) => terminal.err(`halley: ${text}`)
         const retries = new Retries(options, terminal)
         if (contents)
           await checkImport(contents.adding(read()), contents, retries, { ...options, keys })
+        // The code that the cluster lacks for the imported instances is stored only after the save.
         const addClasses =
           contents && (await prepareInstances(read, selection, contents, retries, warn))
         if (contents?.hashes.size && !options.json)
@@ -71,6 +73,7 @@ export function addImport(program: Command, terminal: Terminal): void {
         if (contents) await review.checkFile(read, contents)
         await addClasses?.()
         const lines = noticingMistakes(readExport(file, selection, warn), retries, warn)
+        // A resumed import may have to store its ordered objects again. It saves them first.
         const resumption = {
           hasTimers: contents?.hasTimers ?? true,
           beforeRepeat: options.ifAbsent ? undefined : saveNow

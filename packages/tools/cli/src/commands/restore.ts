@@ -119,8 +119,9 @@ async function restore(
   const contents = new Contents()
   await checkImport(contents.adding(readIntact(selection)), contents, retries, options)
   const classes = async () => (contents.hashes.size === 0 ? [] : deployedClasses(retries))
-  // These classes have got an onUpgrade since the backup, which would run on the restored
-  // instances. `earlier` is how the backup has them.
+  // `upgrading` are the classes that have got an onUpgrade since the backup, which would run on the
+  // restored instances. So their earlier code is restored too. `earlier` are the same classes as
+  // the backup has them.
   const upgrading = options.keepCode ? [] : await upgradingAgain(contents, await classes(), retries)
   const earlier = upgrading.flatMap(({ name }) => contents.classNamed(name) ?? [])
   if (earlier.length < upgrading.length || (upgrading.length > 0 && options.ifAbsent)) {
@@ -156,8 +157,9 @@ async function restore(
 }
 
 /**
- * The lines without the error for damaged objects, which comes after all others. Only the pass that
- * stores the objects reports that error.
+ * Passes the lines on, and ignores the error for damaged objects, which a backup throws after its
+ * last line. Only the pass that stores the objects reports that error, so the intact ones are
+ * restored first.
  */
 async function* untilDamage(lines: AsyncIterable<Line>): AsyncGenerator<Line> {
   try {
@@ -167,6 +169,7 @@ async function* untilDamage(lines: AsyncIterable<Line>): AsyncGenerator<Line> {
   }
 }
 
+/** Returns a function that reads the backup from its start. A file is read as an export. */
 function readerOf(path: string): Read {
   if (statSync(path, { throwIfNoEntry: false })?.isFile())
     return (selection) => readExport(path, selection, () => {})
@@ -181,8 +184,9 @@ function readerOf(path: string): Read {
 }
 
 /**
- * @param checkUnchanged called before the copies are opened. While they are open, no backup
- *   replaces them
+ * Yields a backup in the form of an export: its source and flaws, its objects, and its sends.
+ * @param checkUnchanged throws if another backup has replaced this one. It is called each time
+ *   before the copies are opened; while they are open, no backup replaces them
  */
 async function* readObjects(
   { copies: folders, cut, needed }: Backup,

@@ -20,7 +20,9 @@ export interface Backup {
 
 interface Cluster {
   readonly tag: string
-  /** The id of its Raft groups. Asked only if there is a file without a tag. */
+  /**
+   * Finds the id of the cluster's Raft groups. It is called only if there is a file without a tag.
+   */
   readonly groups: () => Promise<string | undefined>
 }
 
@@ -34,8 +36,8 @@ const LINE_BYTES = 512
 
 /**
  * The tag that marks a backup as this cluster's: a hash of the cluster's id and name. The name is
- * included because a cluster that was started on copies of another's data folders has that one's
- * id. If the cluster has no id, the node's id is used.
+ * included because two clusters have the same id if one was started on copies of the other's data
+ * folders. If the cluster has no id, the node's id is used.
  */
 export function tagOf(node: HalleyNode): string {
   const { id = 'none', name = '' } = node.status().cluster ?? {}
@@ -50,8 +52,9 @@ export function backupFile(folder: string, at: number, tag: string): string {
 }
 
 /**
- * The backups of this cluster, without those from the future, which would suspend the schedule.
- * Removes its abandoned drafts.
+ * The backups of this cluster in the folder. One whose time is in the future is left out, because
+ * no new backup would be due until then. This also deletes the cluster's abandoned drafts
+ * (`.part`).
  */
 export async function findBackups(folder: string, own: Cluster): Promise<Backup[]> {
   const backups: Backup[] = []
@@ -77,7 +80,8 @@ export async function findBackups(folder: string, own: Cluster): Promise<Backup[
 }
 
 /**
- * Undefined if it is not a file, belongs to another user, or has just been deleted by another node.
+ * The first and the last bytes of a file, with its size and time. Undefined if it is not a file,
+ * belongs to another user, or has just been deleted by another node.
  */
 async function endsOf(
   file: string

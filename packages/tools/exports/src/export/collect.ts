@@ -40,7 +40,10 @@ export interface Checkpoint extends Omit<ExportTotals, 'objects'> {
    * The cursor of the next page, which is empty for the first. If absent, only the check is left.
    */
   readonly next?: string | undefined
-  /** Why sends may be lost or repeated by an import. */
+  /**
+   * Why an import of this export may lose or repeat sends (messages and webhooks). Absent if there
+   * is no such risk.
+   */
   readonly flaw?: string | undefined
   readonly revision?: number | undefined
   /** The only kind of object that is exported. Default: both. */
@@ -85,7 +88,11 @@ export class Collector {
   /** The smallest write quorum (W) that any object has chosen for itself. */
   #minW = Number.POSITIVE_INFINITY
 
-  /** @param ordered exports only ordered objects, or none of them */
+  /**
+   * @param ordered true exports only ordered objects, false only always-writable ones. Default:
+   *   both
+   * @param part the objects to export. Default: all
+   */
   constructor(retries: Retries, ordered?: boolean, part?: Part) {
     this.#part = part
     this.#ordered = ordered
@@ -164,7 +171,8 @@ export class Collector {
     // The check. /v1/keys lists only always-writable objects.
     for await (const { keys } of checkpoint.ordered || part?.keys ? [] : keyPages(this.#retries))
       for (const { key, writtenAt } of keys) {
-        // Without the limit, the check would chase busy clients forever.
+        // Objects that were written after the export began are skipped. Otherwise the check would
+        // never end while clients keep writing.
         if (writtenAt > at + CHECKED_BEYOND_MS || this.#keys.has(key)) continue
         if ((await addIfMissing(key)) && writtenAt < at - CLOCK_SKEW_MS) skipped++
       }
@@ -174,8 +182,8 @@ export class Collector {
     // Each write is on W nodes, so nothing is missing as long as fewer than W nodes were silent.
     const w = Math.min(this.#minW, status.body.quorum.w)
     const doubts = [
-      // A save for an undo tolerates both: one with a flaw is better than none, and an undo cannot
-      // lose an object that is unreadable already.
+      // Neither a flaw nor an unreadable object counts for a save (`part`). A save with a flaw is
+      // better than none, and an undo cannot lose an object that is unreadable already.
       !part && checkpoint.flaw,
       silent.length >= w && `no answer from ${silent.join(', ')} (down, or without --allow-export)`,
       !part && unread.length > 0 && `no readable copy of ${unread.join(', ')}`,
@@ -202,7 +210,10 @@ export class Collector {
     }
   }
 
-  /** Writes an export of the objects that the node has set aside. */
+  /**
+   * For `--set-aside`: writes an export of the old copies that the node has set aside after a long
+   * absence.
+   */
   async collectSetAside(output: Pick<Output, 'write'>): ReturnType<Collector['collect']> {
     await output.write([await this.#firstLine(false)])
     const unread: string[] = []
@@ -219,7 +230,10 @@ export class Collector {
     return { objects, silent: [], unread, doubts }
   }
 
-  /** An import needs the source's revisions before it stores the first ordered object. */
+  /**
+   * The first line of the file. It has the cluster's highest revision, because an import needs that
+   * before it stores the first ordered object (revisions.ts).
+   */
   async #firstLine(hasOrdered: boolean): Promise<object> {
     const at = new Date(wallMs()).toISOString()
     const found = hasOrdered ? await readRevisions(this.#retries) : undefined
@@ -244,7 +258,8 @@ function keysOf(line: object): string[] {
 }
 
 /**
- * Holds a 64-bit hash of each key. It is sharded, because one Set holds at most 16 million entries.
+ * The keys that have been exported, each as a 64-bit hash. One Set holds at most 16 million
+ * entries, so there are many: the top 11 bits choose the Set, and the other 53 fit into one number.
  */
 class KeySet {
   readonly #sets: Set<number>[] = []

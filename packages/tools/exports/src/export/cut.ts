@@ -6,8 +6,9 @@ import type { Retries } from '@halley/cli-kit'
 import type { Cut } from 'halley'
 
 /**
- * A snapshot outlasts its command by this long. A backup's lease is long, because it only takes
- * disk space and lets the backup be resumed. An import's lease is short, because it stops timers.
+ * The length of the lease: a snapshot outlasts a killed command by this long. A backup's lease is
+ * long, because its snapshot only takes disk space, and lets the backup be resumed. An import's
+ * lease is short, because its pause stops timers.
  */
 const LEASE_MS = { backup: 600_000, import: 60_000 }
 const RENEW_MS = 15_000
@@ -20,9 +21,10 @@ export class HeldCut {
   #renewal: Promise<void> = Promise.resolve()
 
   /**
-   * @param id continues this snapshot
-   * @param isNew begins the pause of an import under that id. The groups cannot have had it, so it
-   *   counts as intact whatever they say
+   * Takes a snapshot, or continues one, and renews its lease until `end` or `leave`.
+   * @param id the snapshot to continue. Default: a new one, whose id the node chooses
+   * @param isNew `id` is one that an import has chosen itself, and its pause begins only now. The
+   *   groups do not know that id yet, and may report it as lost, so their answer is ignored
    */
   static async take(
     retries: Pick<Retries, 'ask'>,
@@ -34,7 +36,7 @@ export class HeldCut {
       const body = { ...options, isImport: purpose === 'import' }
       return (await retries.ask<Cut>({ method: 'POST', path: '/v1/cuts', body })).body
     }
-    // Only a request without an id creates the groups.
+    // The cluster may have no Raft groups yet, and only a request without an id creates them.
     if (isNew) await request({ leaseMs: 0 })
     const cut = await request({ id, leaseMs: LEASE_MS[purpose] })
     return new HeldCut(isNew ? { ...cut, isIntact: true } : cut, LEASE_MS[purpose], (leaseMs) =>
@@ -77,9 +79,9 @@ export class HeldCut {
   }
 
   /**
-   * Renews or ends the lease.
-   * @param isRepeated a later request will tell whether the lease has run out, so a failure now
-   *   means nothing
+   * Renews the lease, or ends it if `ms` is 0.
+   * @param isRepeated another request will follow, and tell whether the lease has run out. A
+   *   failure of this one is then ignored; otherwise the snapshot counts as lost
    */
   async #lease(ms: number, isRepeated: boolean): Promise<void> {
     const cut = await this.#renew(ms).catch(() => ({ isIntact: isRepeated }))

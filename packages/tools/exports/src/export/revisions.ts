@@ -20,8 +20,9 @@ export interface Source {
 }
 
 /**
- * Added to a raise. It allows for clocks that differ by twelve days, or for seven recoveries of the
- * source that the export does not know of.
+ * The revisions are raised this much further than the source is estimated to have got. That allows
+ * for clocks that differ by twelve days, or for seven recoveries (`halley recover`) of the source
+ * that the export does not know of.
  */
 const MARGIN = 2 ** 36
 
@@ -51,11 +52,13 @@ export async function readRevisions(retries: Retries) {
 export async function raiseRevisions(retries: Retries, source: Source): Promise<void> {
   const { cluster, revision = 0, at } = source
   const here = await readRevisions(retries)
-  // A cluster that was started on older copies has the same id, but is behind.
+  // An import into the source itself needs no raise. The same id does not prove that, though: a
+  // cluster that was started on older copies has it too, but lower revisions.
   if (cluster !== undefined && here?.cluster === cluster && here.highest >= revision) return
   const now = wallMs()
-  // The most that the source can have reached by now: by a recovery, which goes by the clock, or by
-  // writes since the export.
+  // The highest revision that the source can have reached by now, which is the greater of two. A
+  // recovery sets the revisions by the clock. And writes since the export have added at most
+  // REVISIONS_PER_MS for each millisecond.
   const reached = Math.ceil(
     Math.max(now * REVISIONS_PER_MS, revision + Math.max(0, now - at) * REVISIONS_PER_MS)
   )

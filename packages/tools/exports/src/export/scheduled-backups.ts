@@ -39,16 +39,19 @@ type Log = (entry: Omit<LogEvent, 'at'>) => void
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 
-/** The latest backups that are all kept. */
+/** This many of the latest backups are not thinned out, unless they are older than `keepMs`. */
 const LATEST = 6
 
 /**
- * The latest backups that stay at any age. After a long outage, the one before the latest is all
- * that is left of the time before.
+ * This many of the latest backups stay at any age. One would be too few: after a long outage, the
+ * second latest is the only backup from before it.
  */
 const ALWAYS_KEPT = 2
 
-/** Among the other backups, the first of each period is kept, up to an age. */
+/**
+ * How older backups thin out. The first backup of each `periodMs` is kept until it is `ageMs` old:
+ * one for each hour of the last day, one for each day of the last week, and so on.
+ */
 const TIERS = [
   { periodMs: HOUR_MS, ageMs: DAY_MS },
   { periodMs: DAY_MS, ageMs: 7 * DAY_MS },
@@ -80,9 +83,10 @@ export function thinnedOut(times: readonly number[], keepMs: number): number[] {
 }
 
 /**
- * The fewest backups whose deletion frees these bytes, each time the one that leaves the shortest
- * gap. The oldest stays, so that the backups reach back as far as before, and so do the latest. If
- * the others are not enough, something else fills the disk, and all stay.
+ * Chooses backups to delete early, until they free this many bytes. Each step takes the backup
+ * whose deletion leaves the shortest gap in time. The oldest backup always stays, so that the
+ * backups reach back as far as before, and so do the ALWAYS_KEPT latest. If deleting all others
+ * would not be enough, something else fills the disk, and none is chosen.
  */
 function crowdedOut(backups: readonly Backup[], bytes: number): Backup[] {
   const left = backups.toSorted((a, b) => a.at - b.at)
@@ -106,6 +110,7 @@ export class ScheduledBackups {
   readonly #log: Log
   readonly #end = new AbortController()
   readonly #running: Promise<void>
+  /** The time of the latest complete backup, or 0 if there is none. */
   #lastAt = 0
   /** The id of the cluster's Raft groups, once it is known. */
   #groups: string | undefined
@@ -140,8 +145,8 @@ export class ScheduledBackups {
   async #run(): Promise<void> {
     const { everyMs, folder } = this.#options
     const { signal } = this.#end
-    // The groups keep few snapshots at a time, so nodes with one schedule must not all begin
-    // together.
+    // Pauses are random, because nodes with the same schedule must not all begin together: the Raft
+    // groups keep only a few snapshots at a time.
     const spread = (ms: number): number => ms / 2 + randomInt(Math.ceil(ms / 2))
     // The first round only reads the folder, and then pauses, so that the node has joined its
     // cluster before the first backup.
@@ -160,7 +165,8 @@ export class ScheduledBackups {
           await this.#backUp()
           await this.#thinOut(left)
         }
-        // The backup may also be that of another node that shares the folder.
+        // A failure is forgotten even if this node has written nothing: another node that shares
+        // the folder may have made the backup.
         this.#failure = undefined
         if (!isFirst)
           pauseMs = Math.min(PAUSE_MS.look, Math.max(0, this.#lastAt + everyMs - wallMs()))
@@ -171,8 +177,8 @@ export class ScheduledBackups {
         if (cause !== this.#failure)
           this.#log({ level: 'warn', event: 'backup-failed', message, cause })
         this.#failure = cause
-        // Counting the peers costs nothing, so the short pause stays: the backup follows as soon as
-        // they are there.
+        // After a failure the next pause is long. But if only peers were missing, it stays short:
+        // counting them costs nothing, and the backup then follows as soon as they are there.
         if (!(error instanceof TooFewNodes))
           pauseMs = spread(Math.min(everyMs, this.#lastAt === 0 ? PAUSE_MS.look : PAUSE_MS.failure))
       }
@@ -184,8 +190,8 @@ export class ScheduledBackups {
     return findBackups(this.#options.folder, {
       tag: tagOf(this.#node),
       groups: async () => {
-        // The id never changes. While the groups cannot be reached, older files count as those of
-        // another cluster.
+        // The id never changes, so it is cached. While the groups cannot be reached, files without
+        // a tag count as those of another cluster.
         this.#groups ??= (await readRevisions(this.#retries).catch(unlessUnreachable))?.cluster
         return this.#groups
       }
@@ -203,8 +209,8 @@ export class ScheduledBackups {
   }
 
   /**
-   * On the disk of the database, makes room for the next backup, and as much again for the database
-   * to grow. Returns the backups that are left.
+   * If the backups share the disk of the database, deletes some to make room for the next backup,
+   * and as much again for the database to grow. Returns the backups that are left.
    */
   async #makeRoom(backups: readonly Backup[]): Promise<readonly Backup[]> {
     const { folder, yieldsTo } = this.#options
@@ -223,7 +229,10 @@ export class ScheduledBackups {
     return backups.filter((backup) => !gone.includes(backup))
   }
 
-  /** An export knows nothing of nodes that this one has not met since its start. */
+  /**
+   * Throws if too few peers are connected for a complete export. The export itself would not
+   * notice, because it knows nothing of nodes that this one has not met since its start.
+   */
   #checkPeers(): void {
     const { peers, quorum } = this.#node.status()
     if (peers < quorum.n - quorum.w) throw new TooFewNodes('too few nodes are connected')

@@ -27,16 +27,19 @@ import { parsedBytesOf } from '@halley/model'
 import { pipe } from 'it-pipe'
 
 export interface Output {
+  /** Appends the lines. In a regular file, the checkpoint follows them until the next write. */
   write(lines: readonly object[], checkpoint?: object): Promise<void>
   /**
-   * All lines are written. Resolves to the name of the file, if it differs from the requested one.
+   * Called when all lines are written. Resolves to the name FILE.incomplete if the export has gone
+   * there instead of to the requested file.
+   * @param isComplete false if objects may be missing
    */
   finish(isComplete: boolean): Promise<string | undefined>
   /** The export has failed. Resolves to whether it can be resumed. */
   abandon(): Promise<boolean>
 }
 
-/** The states of objects may be secret, so only the owner may read the file. */
+/** The states of objects may be secret, so only the current user may read the file. */
 const PRIVATE = 0o600
 
 /** A page may be too large for the heap, so a pipe gets it in pieces. */

@@ -1,7 +1,9 @@
-// Records in the save of an import which waiting messages the import cancels. They leave their
-// outboxes without a trace, as delivered ones do, so an undo could not tell the two apart
-// (../undo/books.ts). Deliveries are paused meanwhile, so a message that disappears has been
-// cancelled.
+// Records which waiting messages an import or a restore cancels by replacing their senders. The
+// list goes into the command's save (../undo/saves.ts), for `halley undo`.
+//
+// A cancelled message leaves its outbox without a trace, just as a delivered one does, so an undo
+// could not tell the two apart (../undo/books.ts). This file therefore pauses all deliveries, and
+// lists the waiting messages before and after the import. One that has disappeared was cancelled.
 import { type NodeOptions, plural, printWarning, Retries, type Terminal } from '@halley/cli-kit'
 import { HeldCut } from '../export/cut.ts'
 import { isInFlight, Ledger } from '../undo/books.ts'

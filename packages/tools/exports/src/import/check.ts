@@ -94,7 +94,10 @@ async function checkSends(sends: readonly object[], retries: Retries): Promise<v
     await retries.post('/v1/sends', { sends: window, dryRun: true })
 }
 
-/** Whether keys are named, or --if-absent will skip an ordered object. */
+/**
+ * Whether the import will store only a part of the ordered objects: keys are named, or --if-absent
+ * will skip one that exists.
+ */
 async function isPartial(
   contents: Contents,
   retries: Retries,
@@ -113,13 +116,17 @@ async function isPartial(
   return false
 }
 
-/** Checks what the node cannot see in a single line. */
+/**
+ * Checks what the node cannot see in a single line: that the parts of an object's rows come in
+ * order, and that no hand-written instance comes in the same file as its new class.
+ */
 class OrderCheck {
   readonly sends: object[] = []
   /** For each object whose rows have begun: the part that has to come next. */
   readonly #expected = new Map<string, string>()
   /**
-   * For each class name, marked if the line is ordered: the first line that was written by hand.
+   * The first hand-written line for each name of a class. If the line is ordered, the name has the
+   * prefix of ordered keys (`orderedKey`).
    */
   readonly #handWritten = new Map<string, Location>()
 
@@ -150,8 +157,9 @@ class OrderCheck {
   }
 
   /**
-   * The node makes an instance of a hand-written line only if it has the class, and the file's
-   * classes may be stored later.
+   * Refuses a hand-written line whose class is in this file, and not yet in the cluster. The node
+   * turns such a line into an instance only if it has the class, and the file's classes may be
+   * stored after the line.
    */
   async finish(contents: Contents, retries: Retries): Promise<void> {
     const deployed = contents.hasClasses ? await deployedClasses(retries) : []

@@ -1,7 +1,10 @@
-// Brings the classes of imported instances and runs along, and warns of lines that will not work as
-// such. The node sees one line at a time, so it cannot tell whether their code is still to come.
-// An exported object names its owning node as `owner`. A line without one counts as hand-written,
-// and the node makes it an instance if its key is a class's.
+// Prepares the import of instances and runs. If the cluster lacks their code, it is imported from
+// the file too. This file also warns of lines that will not work as instances. The node cannot do
+// either, because it sees one line at a time, and cannot tell whether the code is still to come.
+//
+// An exported object has the field `owner`: the account that it is charged to, usually the node
+// through which it was put. A line without `owner` counts as hand-written, and the node makes it an
+// instance if its key is CLASS/ID for a class that it has.
 
 import { isTransient, plural, type Retries } from '@halley/cli-kit'
 import { bareKey, isOrdered, isPlainObject, orderedKey, parseStub } from '@halley/model'
@@ -31,7 +34,8 @@ export const DRY_RUN = '/v1/import?dryRun=true'
  * Checks the instances of an import. If only some keys are imported, the cluster may lack versions
  * of their classes. The returned function stores those from the file, and nothing changes until it
  * is called.
- * @param warn is told of the first object of each class that leaves an id which no call can use
+ * @param warn called at most once for each class, if an object would have the key of an instance or
+ *   a run, but not work as one
  * @throws CliError if a class cannot be added
  */
 export async function prepareInstances(
@@ -59,8 +63,8 @@ export async function prepareInstances(
     for await (const line of read(selection)) {
       if (!('object' in line) || isRowsPart(line.object)) continue
       const view = deployed.get(classOf(line.key))
-      // If the file has the class too, it is the state of a cluster, and its objects come back
-      // unchecked, as they were.
+      // A file that has the class too is the export of a whole cluster. Its objects come back as
+      // they were, so they are not checked.
       if (
         view === undefined ||
         view.state === 'removing' ||
@@ -76,21 +80,26 @@ export async function prepareInstances(
   return () => send('/v1/import')
 }
 
-/** Bounds the memory for an endless pipe. A repetition of a later key goes unnoticed. */
+/**
+ * The most keys that are remembered to find repeated ones. It bounds the memory for an endless
+ * pipe. A repetition of a later key goes unnoticed.
+ */
 const REMEMBERED_KEYS = 1_000_000
 
 /**
- * Passes the lines on, and then warns of hand-written ones that may not do what their author
- * expects: they repeat a key, are in the other key space than the instances of their class, or have
- * nested values, whose declared types the node does not know.
+ * Passes the lines on. At the end it warns of hand-written lines that may not do what their author
+ * expects:
+ * - they repeat a key;
+ * - they are ordered and their class is not, or the reverse, so they are no instances;
+ * - they have nested values, whose declared types the node does not check.
  */
 export async function* noticingMistakes(
   lines: AsyncIterable<Line>,
   retries: Retries,
   warn: (text: string) => void
 ): AsyncGenerator<Line> {
-  // For each class name, which keeps the prefix of ordered keys if the line is ordered: one key,
-  // and a field with nested values.
+  // Both maps go by the name of a class, with the prefix of ordered keys if the line is ordered.
+  // `samples` has the key of one line, and `nested` a field with nested values.
   const samples = new Map<string, string>()
   const nested = new Map<string, string>()
   const seen = new Set<string>()
@@ -167,7 +176,7 @@ async function obstacleOf(
     if ((await deployedSource(retries, stub.hash)) !== undefined) return undefined
     return 'the code of this run is neither in the cluster nor in the file. Name its key with the whole export'
   }
-  // The node makes an instance of a version without an owner.
+  // A line without `owner` is hand-written, and the node makes it an instance.
   if (!versionsOf(object as Exported).every((version) => 'owner' in { ...version }))
     return undefined
   const present = await exported(retries, key, ordered)
@@ -175,6 +184,10 @@ async function obstacleOf(
   return `this object blocks an instance of ${name}. Import it without "owner" to make it that instance`
 }
 
+/**
+ * The stubs in an object's versions. A stub is what an instance has as its code: it only names a
+ * version of its class.
+ */
 function stubsOf(object: Exported) {
   return versionsOf(object).flatMap((version) => parseStub(version?.code) ?? [])
 }

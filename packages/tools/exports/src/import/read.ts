@@ -109,7 +109,8 @@ export async function* readExport(
           yield { source: { cluster, revision, at } }
         if (line.incomplete === true) {
           const flaw = `${name} may lack objects or sends: its export ended with EXPORT_INCOMPLETE`
-          // A named key that is missing has an error of its own.
+          // If keys are named, this is only a warning, because one that is missing causes
+          // KEY_ABSENT below.
           if (wanted.size > 0) warn(flaw)
           else yield { flaw }
         }
@@ -135,7 +136,7 @@ function parseLine(text: string): Record<string, unknown> {
       "it begins a list, and each line has to be one object; jq -c '.[]' converts it"
     )
   checkImportText(text)
-  // The line before it is still in memory.
+  // The factor 2 allows for the previous line, which is still in memory.
   if (2 * parsedBytesOf(text) > CONTENT_HEAP_BYTES)
     throw new ModelError('VALUE_TOO_LARGE', `it ${NEEDS_HEAP}`)
   const line = parseJsonText(text, 'it')

@@ -1,6 +1,11 @@
-// Tells what an import or a restore leaves in place, and applies the checks of an undo to it
-// (../undo/harm.ts). It only warns, because scripts rely on these commands to replace what is
-// there. Hand-written lines are new data, and take nothing back.
+// Warns of the harm that `halley import` or `halley restore` may do to a cluster that has data
+// already. Some objects go back to their state in the file, and others stay as they are, just as in
+// an undo. So the checks of an undo apply (../undo/harm.ts): a transfer by message may be lost or
+// made twice, a run may repeat steps, and instances may not fit their code. Afterwards it also says
+// what has stayed.
+//
+// It only warns, because scripts rely on these commands to replace what is there. Hand-written
+// lines, which lack the field `owner`, are ignored: they are new data, and take nothing back.
 import { CliError, printWarning, Retries, type Terminal } from '@halley/cli-kit'
 import { bareKey, isOrdered, parseStub, RESERVED_PREFIX } from '@halley/model'
 import { currentOf, releasesAt } from '@halley/project'
@@ -32,12 +37,15 @@ import { instancesOf } from '../undo/scope.ts'
 import { classesIfAvailable } from './instances.ts'
 import { CLASSES, type Read, type Selection, type StoreOptions } from './store-objects.ts'
 
+/** Matches code that sends or receives messages. */
 const MESSAGING = /\bcomet\d*\.send\(|\bonMessage\b/
 
 /** The cluster before the first exported instance is stored. */
 interface Before {
   readonly classes: readonly ClassView[]
+  /** The pairs of classes that may exchange messages (../undo/partners.ts). */
   readonly links: readonly string[][]
+  /** The waiting sends, and a digest of each instance that has to be compared with the file. */
   readonly ledger: Ledger
 }
 
@@ -52,6 +60,10 @@ export class Review {
   readonly #saved = new Ledger(() => true)
   /** The catalog of the file, even if only some keys are imported. */
   readonly #catalog = new Contents()
+  /**
+   * Undefined until a line has an instance or a class. Resolves to undefined if the cluster could
+   * not be read.
+   */
   #before: Promise<Before | undefined> | undefined
   #hasWarnedOfObjects = false
 
@@ -74,8 +86,9 @@ export class Review {
     const { keys, ordered } = this.#options
     for await (const line of read({ keys, ordered })) await this.#note(line, contents)
     const before = await this.#before
-    // Named keys are compared with their partners, if they have any, and looked up in the file's
-    // catalog.
+    // If only some keys are imported, the checks need more of the file. They always need its
+    // catalog of classes. If the keys have partners (classes with which they exchange messages),
+    // they need all its ordered objects, to compare the partners with the cluster.
     if (keys.length > 0 && before !== undefined)
       for await (const line of read(
         before.ledger.digests.size > 0 ? { keys: [], ordered: true } : CLASSES
@@ -120,6 +133,7 @@ export class Review {
     })
   }
 
+  /** Names the instances that the file does not have, and that therefore stay as they are. */
   async #tellStaying(before: readonly ClassView[], now: readonly ClassView[]): Promise<void> {
     const all: string[][] = []
     for (const view of before) {
@@ -141,11 +155,17 @@ export class Review {
       this.#tell(`objects that were not imported stay, including ${showByClass(all.flat())}`)
   }
 
+  /** Records what the checks need of any line, whether it is imported or not. */
   #noteContext(line: Line): void {
     this.#saved.addLine(line)
     if ('object' in line && markedKeyOf(line.object) === CATALOG_KEY) this.#catalog.add(line)
   }
 
+  /**
+   * Records a line, and checks it if it is imported. At the first instance or class, this reads the
+   * cluster, before that line is stored.
+   * @param known all that is imported; undefined for a pipe
+   */
   async #note(line: Line, known?: Contents): Promise<void> {
     this.#noteContext(line)
     if (!('object' in line)) return
@@ -175,7 +195,11 @@ export class Review {
         (await this.#attempt('transfers', () => this.#checkObject(object))) !== false
   }
 
-  /** Reads only the classes that the import may concern, as far as those are `known`. */
+  /**
+   * Reads the classes, and the instances that the checks compare: the partners of the imported
+   * classes, and the runs of imported workflows. For a pipe, `known` is undefined, and any ordered
+   * class may be imported.
+   */
   async #readCluster(known: Contents | undefined): Promise<Before> {
     const retries = this.#retries
     const classes = await classesIfAvailable(retries)
@@ -228,7 +252,10 @@ export class Review {
     this.#warn([...brokenTransfers(books, this.#orUndo(INTO_EMPTY)), ...repeatedSteps(books)])
   }
 
-  /** Nobody counts the messages of an object without a class. Resolves to whether it has warned. */
+  /**
+   * Warns if the import changes a single object that sends or receives messages. Messages are
+   * counted only between classes, so no exact check is possible. Resolves to whether it has warned.
+   */
   async #checkObject({ key, value }: Exported): Promise<boolean> {
     const now = await exported(this.#retries, key, true)
     if (now === undefined || JSON.stringify(now.value) === JSON.stringify(value)) return false
@@ -238,6 +265,7 @@ export class Review {
     return true
   }
 
+  /** Says if the imported list of releases brings back another web page. */
   async #checkPage({ value }: Exported): Promise<void> {
     const now = currentOf(await releasesAt(this.#options))
     if (now && Array.isArray(value) && now.page?.hash !== currentOf(value as Release[])?.page?.hash)
@@ -249,8 +277,8 @@ export class Review {
   }
 
   /**
-   * A check may need groups or rights that the import does not, so its failure must not stop the
-   * import.
+   * Runs a check, and turns its failure into a warning. A check may need Raft groups or rights that
+   * the import does not, so it must not stop the import.
    */
   async #attempt<T>(what: string, check: () => Promise<T>): Promise<T | undefined> {
     try {

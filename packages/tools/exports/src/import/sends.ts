@@ -1,10 +1,12 @@
-// Imports the messages and webhooks of an export or a backup. They are stored after all objects.
-// The groups' timers and deliveries are paused from the first ordered object with code until then.
-// Otherwise a send, or an overdue timer, could change a receiver that is replaced a moment later.
+// Imports the sends (messages and webhooks) of an export or a backup. They are stored after all
+// objects. From the first ordered object with code until then, the timers and deliveries of all
+// Raft groups are paused. Otherwise a send, or an overdue timer, could change a receiver that is
+// replaced a moment later.
 //
-// The id of the pause comes from the export, so a resumed import finds out whether the pause has
-// lasted. If it has not, timers may have sent messages to objects that were missing. The ordered
-// objects are then imported again, which takes back those ticks.
+// The id of the pause is derived from the export, so a resumed import asks for the same pause, and
+// finds out whether it has lasted. If it has not, timers may have run, and sent messages to objects
+// that were still missing. The ordered objects are then imported again, which undoes what those
+// timers did.
 
 import { plural, type Retries } from '@halley/cli-kit'
 import { sha256 } from '@halley/model'
@@ -85,8 +87,8 @@ export class SendsImport {
       if ('source' in line) {
         this.#source = line.source
         this.#isRaised = false
-        // Even without an ordered object: a lock that was free during the export has had revisions,
-        // too.
+        // A whole import raises the revisions even if it has no ordered object. A lock that was
+        // free during the export is not in the file, but has handed out revisions too.
         if (line.source.revision !== undefined && (this.#isWhole || this.#hasOrdered))
           await this.#raise()
         continue
@@ -95,8 +97,9 @@ export class SendsImport {
         this.#hasOrdered = true
         await this.#raise()
       }
-      // A send, or an object with code, which may have timers. Its rows come before it, in lines
-      // with a `part`.
+      // The pause has to begin before anything that may act is stored: a send, or an ordered object
+      // with code, which may have timers. Such an object's rows come before it, in lines with a
+      // `part`, so those count too.
       const mayAct =
         'send' in line ||
         ('ordered' in line.object && ('code' in line.object || 'part' in line.object))
@@ -112,6 +115,7 @@ export class SendsImport {
     this.#isRaised = true
   }
 
+  /** Begins the pause, or continues that of an interrupted import, and handles its lapse. */
   async #takePause(): Promise<HeldCut> {
     const [retries, resumption] = [this.#retries, this.#resumption]
     const id = this.#source && sha256(JSON.stringify(this.#source)).slice(0, 16)
@@ -134,8 +138,9 @@ export class SendsImport {
   }
 
   /**
-   * @param hasKept some ordered objects were not replaced. Nobody knows which of the sends they
-   *   have received since
+   * Stores the sends, and ends the pause. The waiting sends are left out after a partial import,
+   * because nobody knows which of them the objects that stayed have received since.
+   * @param hasKept --if-absent has kept some ordered objects, which makes the import partial
    */
   async finish(hasKept: boolean): Promise<void> {
     const { length } = this.#sends
@@ -155,7 +160,10 @@ export class SendsImport {
       )
   }
 
-  /** The pause lasts a little longer, so that the import can be resumed within it. */
+  /**
+   * Called after a failure. The pause is not ended but left to run out, so that the import can be
+   * resumed within it.
+   */
   abandon(): void {
     this.#pause?.leave()
   }

@@ -1,5 +1,6 @@
 // For `halley import` and `halley restore`: sends the objects of an export or a backup to a node,
 // several at a time. If that fails or is interrupted, the error says where to resume.
+//
 // Besides objects, the input has waiting sends, and remarks: the revisions of its source, or why it
 // is not whole (a flaw). `SendsImport` takes both out, pauses timers and deliveries, and stores the
 // sends last. If timers have run before an import is resumed, the ordered objects are stored again
@@ -45,8 +46,8 @@ export interface Selection extends Pick<ObjectOptions, 'ordered'> {
   /** Only the objects with these keys; none means all. */
   readonly keys: readonly string[]
   /**
-   * With `ordered`: objects whose keys lack this prefix are not needed, if leaving them out saves
-   * reading.
+   * With `ordered`: only objects whose keys have this prefix are needed. It is only a hint, and the
+   * reader may yield others too.
    */
   readonly prefix?: string
 }
@@ -60,7 +61,10 @@ export const CLASSES: Selection = { keys: [], ordered: true, prefix: RESERVED_PR
 export interface StoreOptions extends ObjectOptions {
   readonly ifAbsent?: boolean
   readonly after?: string
-  /** For an undo (../undo/hold.ts). */
+  /**
+   * For an undo: the node replaces an instance only while the calls of its class are held
+   * (../undo/hold.ts).
+   */
   readonly whileHeld?: boolean
   /** Is told of each object that a condition has left as it was. */
   readonly onKept?: (object: object) => void
@@ -144,8 +148,8 @@ export async function storeObjects(
 }
 
 /**
- * Skips the objects up to this key, if there is one.
- * @param isRepeating whether the ordered objects are wanted all the same
+ * Skips the objects up to and including this key, if one is given.
+ * @param isRepeating while this returns true, ordered objects are not skipped
  */
 export function skipThrough(
   key: string | undefined,

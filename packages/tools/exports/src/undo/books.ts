@@ -1,20 +1,24 @@
-// Decides what an undo does with waiting messages (its "books"), so that none is lost or takes
-// effect twice. An undo returns some objects to a save (saves.ts): they "go back", and the others
-// "stay". A save is a consistent snapshot, so among the objects that go back it is enough to
-// restore their waiting sends. A message that waited between one of them and an object that stays
-// may have been delivered since:
+// Decides what an undo does with waiting messages, so that none is lost or takes effect twice. The
+// result is called the undo's books.
+//
+// An undo returns some objects to their state in a save (saves.ts). Those objects "go back", and
+// the others "stay". A save is a consistent snapshot, so if both ends of a message go back, it is
+// enough to store the message again. If only one end goes back, it matters what has become of the
+// message since the save:
 //
 //   goes back    the message since     so
 //   sender       still waits           it waits again
-//   sender       was cancelled         it waits again. The import has noted that in its save, or
-//                                      nothing has reached the class
+//   sender       was cancelled         it waits again. That is known if an import has noted it in
+//                                      its save, or if no message has reached the receiver's class
 //   sender       was answered          it returns with its answer, for onAnswer
 //   receiver     took effect           it is delivered again, and the sender is not told
 //
-// Of messages after the save, only the classes at both ends are known: the partners (partners.ts).
-// Such a message cannot have mattered to an instance that has not changed. So this file also
-// compares the partners' instances that stay with the save, and reports those that differ. Keys are
-// "marked" if they have the prefix of ordered keys (`orderedKey`).
+// Messages that were sent after the save cannot be handled like this, because only the classes at
+// their ends are known. Those classes are the partners (partners.ts). Such a message cannot have
+// mattered to an instance that has not changed. So this file also compares the partners' instances
+// that stay with the save, and reports those that differ (`atRisk`).
+//
+// A key is "marked" if it has the prefix of ordered keys (`orderedKey`).
 import { createHash, type Hash } from 'node:crypto'
 import type { Retries } from '@halley/cli-kit'
 import { bareKey, orderedKey } from '@halley/model'
@@ -27,8 +31,8 @@ export interface Books {
   /** The sends to store after the objects. */
   readonly sends: readonly ExportedSend[]
   /**
-   * The marked keys that go back and have sends waiting. A deleted sender's have to be cancelled
-   * too.
+   * The marked keys that go back, and have sends in the cluster now. replace.ts erases those that
+   * the save lacks, which also cancels the sends of a sender that was deleted.
    */
   readonly senders: readonly string[]
   /**
@@ -40,13 +44,15 @@ export interface Books {
   readonly rewound: readonly string[]
 }
 
+/** The two sides of an undo: what goes back, and what stays. */
 export interface Sides {
   /** Whether the object with this marked key goes back. */
   goesBack(key: string): boolean
   /** The workflows whose runs may go back. */
   readonly workflows: readonly string[]
   /**
-   * The classes that are not partners, so that no message of those that go back has reached them.
+   * The ordered classes that are not partners. No object that goes back has delivered a message to
+   * them since the save.
    */
   readonly unreached?: readonly string[]
   /** The ids of the messages that an import has cancelled. */
@@ -56,12 +62,16 @@ export interface Sides {
 }
 
 /**
- * Ends the id of a message that is delivered again. Its sender may still have the first one, with
- * the answer.
+ * The suffix for the id of a message that is delivered again. It needs a new id, because its sender
+ * may still have the first message, with the answer.
  */
 const AGAIN = '-again'
 
-/** Compares a save with the cluster. @param hasSenders instances of an ordered class go back */
+/**
+ * Reads the save and the cluster, and compares them.
+ * @param hasSenders whether instances of an ordered class go back. Otherwise the cluster is read
+ *   only if a saved message has one end on each side
+ */
 export async function booksOf(
   lines: AsyncIterable<Line>,
   sides: Sides,
@@ -77,7 +87,10 @@ export async function booksOf(
   return compared(saved, now, sides)
 }
 
-/** Tests of keys that are not marked, and of sends. */
+/**
+ * Predicates for the comparison. Their keys are not marked. `stays` holds only for the instances of
+ * partners. `crosses` holds for a waiting message of which exactly one end goes back.
+ */
 function rolesIn(sides: Sides) {
   const goesBack = (key: string): boolean => sides.goesBack(orderedKey(key))
   return {
@@ -88,6 +101,7 @@ function rolesIn(sides: Sides) {
   }
 }
 
+/** Applies the table in the header to each saved send, and finds the partners that are at risk. */
 export function compared(saved: Ledger, now: Ledger, sides: Sides): Books {
   const { goesBack, stays, isRun, crosses } = rolesIn(sides)
   const hasChanged = (key: string): boolean => saved.digests.get(key) !== now.digests.get(key)
@@ -134,6 +148,7 @@ export function isInFlight(send: ExportedSend | undefined): boolean {
  * What to store for a message of which only one end goes back.
  * @param since the same message now. Undefined if it has left the outbox without a trace, which
  *   means that it took effect
+ * @param isSender whether the sender goes back; otherwise the receiver does
  */
 function settled(
   send: ExportedSend,
@@ -150,7 +165,8 @@ function settled(
 }
 
 /**
- * The sends in the lines of an export, and a digest of the state and rows of some ordered objects.
+ * What is compared of a save or of the cluster: all sends, and for each wanted ordered object a
+ * digest of its state and rows. It is filled from the lines of an export.
  */
 export class Ledger {
   /** By their ids, without the prefix that an export gives to those of failed sends. */

@@ -60,6 +60,10 @@ export interface BringBackOptions extends SaveOptions {
  */
 const ROOM_FACTOR = 3
 
+/**
+ * Adds the flags of `BringBackOptions`.
+ * @param note precedes the description of each
+ */
 export function withQuestion(command: Command, note = ''): Command {
   return command
     .option(
@@ -86,11 +90,12 @@ export async function bringBack(
   const first = await planOf(wanted, contents, options, retries)
   const scope = scopeOf(first)
   const digest = () => digestOf(scope, first.goesBack, retries)
-  // What the user is asked about, to notice later writes.
+  // If the user will be asked, this is a digest of the objects as they are now. It shows later
+  // whether they were written while the question waited.
   const seen = options.yes || options.dryRun || !terminal.confirm ? undefined : await digest()
   const warn = (warning: string): void => terminal.err(printableLine(`warning: ${warning}`))
-  // A risk to messages stops only a command that asks nobody.
-  // A stored save without `partners` is undone all the same, because --all could not help.
+  // With --yes, nobody reads a warning, so a risk to messages ends the command, unless --force is
+  // given. An older save without `partners` is undone all the same, because --all could not help.
   const stopsAtRisk =
     options.yes && !options.force && !options.dryRun && (!wanted.save || wanted.save.about.partners)
   const showAndCheck = (plan: Plan): void => {
@@ -101,7 +106,8 @@ export async function bringBack(
     const message = `nothing was changed: ${risk}. --force continues all the same`
     throw new CliError('UNDO_UNSAFE', message, { instances: books.atRisk.length })
   }
-  // Without a question, the plan is shown once calls are held, so that it counts all that is lost.
+  // With --yes, the plan is shown later, once calls are held, so that it counts all that is lost.
+  // It is shown now only for a dry run, or if its risk ends the command.
   if (!options.yes || options.dryRun || (stopsAtRisk && first.risk !== undefined))
     showAndCheck(first)
   for (const warning of first.warnings) printWarning(terminal, options, warning, 'warning')
@@ -116,13 +122,14 @@ export async function bringBack(
   await checkImport(linesOf(wanted, first), contents, retries, options)
   const { action } = wanted
   const done = await holding(classesThatGoBack(first), retries, warn, async (renewHold) => {
-    // The hold does not cover single objects, so each is replaced only if its context still
-    // matches; one that has changed is `kept`. `wanted.save` is the save that is brought back, and
-    // `own` the new one, by which this command can be undone in turn.
+    // The hold does not cover single objects, so each is replaced only if its context is still the
+    // one read here. One that has changed stays as it is (`kept`). There are two saves:
+    // `wanted.save` is the one that is brought back, and `own` a new one, by which this command can
+    // be undone in turn.
     const contexts = await contextsOf(first, retries)
     const own = await saveFirst(action, scope, options, terminal)
-    // Otherwise a timer or a message of an instance that is about to be replaced could change one
-    // that is back already.
+    // Timers and deliveries are paused. Otherwise an instance that is about to be replaced could
+    // change one that has gone back already.
     const pause = first.hasOutboxes ? await HeldCut.take(retries, 'import') : undefined
     const paused: string[] = []
     let plan: Plan
@@ -164,7 +171,8 @@ export async function bringBack(
         )
       const sends = plan.books.sends.filter(({ from }) => !kept.has(orderedKey(from)))
       if (pause !== undefined) await storeSends(retries, sends)
-      // They wait again, and may have been delivered by the time this undo is repeated.
+      // The messages that the save lists as cancelled now wait again, so that list is cleared. They
+      // may have been delivered by the time this undo is repeated.
       await wanted.save?.note('cancelled', [])
       if ((await pause?.end()) === false)
         throw new CliError(
@@ -193,7 +201,7 @@ export async function bringBack(
   return true
 }
 
-/** What the plan replaces, as it is now. */
+/** What the plan replaces, as it is now. This is the scope of the command's own save. */
 function scopeOf(plan: Plan) {
   const existing = (views: readonly ClassView[]) =>
     plan.present.filter(
@@ -207,6 +215,7 @@ function scopeOf(plan: Plan) {
   }
 }
 
+/** The names of the classes of which any instance may go back. Their calls are held. */
 function classesThatGoBack({ classes, code, keys, present }: Plan): string[] {
   const ofKeys = new Set(Array.from(keys, (key) => classOf(bareKey(key))))
   const views = [
@@ -256,6 +265,10 @@ async function checkRoom(lines: AsyncIterable<Line>, retries: Retries): Promise<
   throw new CliError('DISK_FULL', message)
 }
 
+/**
+ * Asks the user whether to continue, unless --yes is given. Ends the command if the answer is no,
+ * or if nobody can be asked.
+ */
 export async function confirm(
   command: Command,
   { yes, json }: Pick<BringBackOptions, 'yes' | 'json'>,

@@ -1,9 +1,10 @@
-// Reads the classes in an export or a backup, and deploys their earlier code again for an undo or a
-// restore.
+// Each instance names the version of its class that it has. A restored instance would name an old
+// version, and so upgrade to the latest one again, through the very onUpgrade that may have spoilt
+// it. So the earlier code is deployed first, as a new version, and the instances are stored with
+// the number of that version.
 //
-// A restored instance names the version that it had. Left like that, it would upgrade to the latest
-// one again, through the very onUpgrade that may have spoilt it. So the earlier code is deployed
-// first, as a new version, and the instances are stored with that number.
+// A key is "marked" if it has the prefix of ordered keys (`orderedKey`). The catalog is the object
+// that lists all classes, and a source is the object that holds the code of one version.
 import { setTimeout } from 'node:timers/promises'
 import {
   ask,
@@ -51,6 +52,7 @@ const ORDERED_RESERVED = orderedKey(RESERVED_PREFIX)
 
 const POLL_MS = 500
 
+/** The key of a line's object, with the prefix of ordered keys if the object is ordered. */
 export function markedKeyOf(object: object): string {
   const { key, ordered } = object as Exported
   return ordered ? orderedKey(key) : key
@@ -65,7 +67,7 @@ export function classOf(key: string): string {
   return key.slice(0, Math.max(0, key.indexOf('/')))
 }
 
-/** Empty unless the key holds a source, or a piece of one. */
+/** The hash of the code that this key holds, whole or in part. Empty for any other key. */
 export function sourceHashOf(markedKey: string): string {
   const start = orderedKey(SOURCES)
   return markedKey.startsWith(start) ? markedKey.slice(start.length, start.length + 64) : ''
@@ -92,7 +94,7 @@ export class Contents {
   hasTimers = false
   /** Whether there is an ordered object, be it one of Halley's own. */
   hasOrdered = false
-  /** When it was taken. */
+  /** When the export or the backup was made. Undefined for a hand-written file. */
   at: number | undefined
 
   static async of(lines: AsyncIterable<Line>): Promise<Contents> {
@@ -141,7 +143,7 @@ export class Contents {
     return this.classNames.length > 0
   }
 
-  /** Undefined unless the class took calls at that time. */
+  /** The class as the file has it. Undefined if it was absent or being removed at that time. */
   classNamed(name: string): ClassView | undefined {
     const record = Object.hasOwn(this.#catalog, name) ? this.#catalog[name] : undefined
     return record?.state === 'current' || record?.state === 'upgrading'
@@ -249,18 +251,21 @@ export function targetsOf(view: ClassView): VersionView[] {
 }
 
 /**
- * Whether the present class (`other`) gives out the same code in the same shares as the saved one,
- * so that nothing has to be deployed.
+ * Whether the present class (`other`) gives the same code to the same share of its instances as the
+ * saved class (`one`), so that nothing has to be deployed.
  */
 export function hasSameCode(one: ClassView, other: ClassView | undefined): boolean {
   const codeOf = (view: ClassView) =>
     `${view.isPaused ? 100 : view.percent} ${targetsOf(view).map(({ hash }) => hash)}`
-  // Some instances still have the version that was paused.
+  // If a later rollout was paused, some instances still have its code.
   if (other?.isPaused && latestVersion(other) !== latestVersion(one)) return false
   return other !== undefined && other.state !== 'removing' && codeOf(one) === codeOf(other)
 }
 
-/** Gives the classes the code that they had, and their canaries the percentage. */
+/**
+ * Deploys the code that the classes had when they were saved. A rollout that was limited to a
+ * percentage (a canary) gets that percentage again.
+ */
 export async function bringBackCode(
   saved: readonly ClassView[],
   contents: Contents,
@@ -271,13 +276,15 @@ export async function bringBackCode(
     const { name } = view
     const current = async () => (await deployedClasses(retries)).find((one) => one.name === name)
     while ((await current())?.state === 'removing') await setTimeout(POLL_MS)
-    // Instances that were outdated then need the code of their versions.
+    // The code of all saved versions is stored, because instances that were outdated at that time
+    // still need theirs.
     for (const body of contents.objectsOf(view)) await retries.post('/v1/import', body)
     const now = await current()
     if (hasSameCode(view, now)) continue
     // The first target goes to all instances. A second one is the canary.
     for (const [at, { version, hash }] of targetsOf(view).entries()) {
-      // A rollback also marks the code that it replaces, so that no later rollback returns to that.
+      // If the cluster still has that version, a rollback is used instead of a deploy. A rollback
+      // also marks the code that it replaces, so that no later rollback returns to that code.
       const isKnown =
         at === 0 && now?.versions.find((one) => one.version === version)?.hash === hash
       const path = isKnown
@@ -290,8 +297,8 @@ export async function bringBackCode(
 }
 
 /**
- * Gives each instance whose code is deployed now the present number of that code, so that it does
- * not upgrade.
+ * Passes the lines on. If an instance's code has been deployed again as a later version, the
+ * instance gets that version's number, so that it does not upgrade.
  */
 export async function* renumbered(
   lines: AsyncIterable<Line>,

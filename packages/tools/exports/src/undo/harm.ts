@@ -1,10 +1,11 @@
-// The checks that all ways back share: undo, restore, import and rollback. Taking back only a part
-// of an application can do three kinds of harm:
+// The warnings that undo, restore, import and rollback share. If only a part of an application goes
+// back to an earlier state, three kinds of harm are possible:
 //
-//   a transfer breaks     one end of a message goes back, and the other stays (books.ts)
+//   a transfer breaks     one end of a message goes back, and the other stays (books.ts). If the
+//                         message moved money, for example, that is lost or moved twice
 //   a run repeats steps   its journal goes back, and the outside world does not
-//   a list gets shorter   code and state come from different times, so an instance fails to
-//                         upgrade, or no longer fits an index
+//   instances misfit      code and state come from different times, so an instance fails to
+//                         upgrade, or no longer fits an index, and queries miss it
 import {
   CliError,
   classPath,
@@ -23,7 +24,7 @@ import { classOf } from './classes.ts'
 export const INTO_EMPTY =
   'a restore of a whole backup into an empty cluster keeps every transfer whole'
 
-/** Counts marked keys by class: `2 of shop (such as shop/7)`. */
+/** Counts keys by class: `2 of shop (such as shop/7)`. They may have the prefix of ordered keys. */
 export function showByClass(keys: readonly string[]): string {
   const byClass = Map.groupBy(keys.map(bareKey), classOf)
   return Array.from(
@@ -42,7 +43,8 @@ export function brokenTransfers({ atRisk }: Books, advice: string): string[] {
 const NAMED_RUNS = 50
 
 /**
- * Even an empty cluster cannot know what the runs have done since.
+ * The warnings that the outside world has moved on since these workflows were saved. They apply to
+ * a restore into an empty cluster too, which cannot know what the runs have done since.
  * @param unfinished the keys of the runs that continue, or can be resumed
  */
 export function movedOn(workflows: readonly string[], unfinished: readonly string[]): string[] {
@@ -65,9 +67,10 @@ export function repeatedSteps({ rewound }: Books): string[] {
 }
 
 /**
- * Follows the sweeps of classes whose code or instances have gone back without the other, and
- * reports the instances that do not fit. The command has succeeded by now, so a failure of this
- * check is only a warning too.
+ * Returns warnings about instances that do not fit their class's code. It is called for classes of
+ * which only the code, or only the instances, have gone back. It first waits briefly for the sweep
+ * that upgrades the instances. The command has succeeded by now, so a failure of this check becomes
+ * a warning too.
  */
 export async function misfits(
   views: readonly ClassView[],

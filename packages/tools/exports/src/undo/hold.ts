@@ -10,8 +10,8 @@ const LEASE_MS = 60_000
 const RENEW_MS = 15_000
 
 /**
- * Runs `work` during the hold. It may call `renew`, as it must for a class that it has just
- * created.
+ * Runs `work` during the hold. The hold is renewed at intervals. `work` gets `renew` to renew it at
+ * once, and has to call that after it has created one of the classes.
  * @param warn is told if the hold could not be renewed or ended
  * @throws CliError
  */

@@ -7,8 +7,10 @@ import { type Contents, hasSameCode, targetsOf } from './classes.ts'
 import type { Save } from './saves.ts'
 
 /**
- * @param later the saves that were made after `save`
+ * The notes for the undo of this save.
+ * @param later the saves that were made after it
  * @param code the classes whose code goes back, as they were
+ * @param present all classes as they are now
  */
 export function notesOf(
   { about }: Save,
@@ -28,7 +30,10 @@ export function notesOf(
   })
 }
 
-/** For a class that the undo leaves alone. */
+/**
+ * The note for a class that the undo leaves alone, if it was created or deployed after the save.
+ * @param at the time of the save
+ */
 function stayingDeploy(
   now: ClassView,
   later: readonly Save[],
@@ -36,8 +41,9 @@ function stayingDeploy(
   at: number
 ): string[] {
   const { name, versions } = now
-  // The save of an import may lack the catalog. Only then do two machines' clocks have to be
-  // compared.
+  // `then` is the class's latest version at the time of the save. It comes from the save's catalog
+  // of classes, but the save of an import may lack that. Only then is it found by time, which
+  // compares the clocks of two machines.
   const saved = contents.classNamed(name)
   const then = contents.hasClasses
     ? saved?.versions.at(-1)
@@ -54,7 +60,10 @@ function stayingDeploy(
   ]
 }
 
-/** For a class that has got other code again after the deploy of the save. */
+/**
+ * The note for a class that was deployed again after the deploy that made the save. The undo takes
+ * both deploys back.
+ */
 function furtherDeploy(saved: ClassView, now: ClassView): string[] {
   const first = now.versions.find(({ version }) => version > latestVersion(saved))
   if (first === undefined || first.hash === now.versions.at(-1)?.hash || hasSameCode(saved, now))
@@ -65,8 +74,8 @@ function furtherDeploy(saved: ClassView, now: ClassView): string[] {
 }
 
 /**
- * For a rollout that was paused or replaced before the save. Its code does not return, but its
- * changes are in the save.
+ * The notes for a rollout that was paused or replaced before the save. The undo does not bring its
+ * code back, but what that code did to some instances is in the save, and stays.
  */
 function earlierHarm(saved: ClassView, contents: Contents): string[] {
   const isLeft = ({ version, hash }: VersionView): boolean =>

@@ -2,10 +2,11 @@
 // messages, directly or through others. A transfer by message, as of money, changes both its ends.
 // So it survives an undo only if both ends are restored, or neither has changed.
 //
-// The groups count the messages between classes, and an undo goes by the counts that have changed
-// since its save. The code is read only where there are no counts to compare: to choose what a save
-// should hold for `--all`, and for a backup or a save without counts. In doubt, two classes are
-// then partners.
+// A link is a pair of classes that exchange messages. There are two ways to find links. The Raft
+// groups count the messages between classes, so an undo takes the pairs whose counts have changed
+// since its save. Where there are no counts to compare, the classes' code is searched for sends
+// instead, and in doubt two classes are linked. That is the case when a save is made, and has to
+// include all that `--all` may need, and for a backup or a save without counts.
 import { CliError, isTransient, type Retries } from '@halley/cli-kit'
 import type { ClassView } from 'halley'
 import { deployedSource } from './classes.ts'
@@ -13,7 +14,10 @@ import { deployedSource } from './classes.ts'
 /** The numbers of messages that have taken effect, by `SENDER/RECEIVER`. */
 export type Traffic = Readonly<Record<string, number>>
 
-/** Undefined if some node does not count messages, or does not tell this one. */
+/**
+ * The cluster's counts. Undefined if some node does not count messages, or does not give its counts
+ * to the node that is asked.
+ */
 export async function trafficOf(retries: Retries): Promise<Traffic | undefined> {
   try {
     return (await retries.get<{ counts: Traffic }>('/v1/sends/traffic')).counts
@@ -90,7 +94,7 @@ function mailOf({ code, ...version }: ClassCode): Mail {
   // A list is unclear if it is not spelt out, or has "*" or a variable in it.
   const isUnclear = (list: string | undefined) =>
     list === undefined || /"\*"|[:,[] ?[\w.]+[,\]}]/.test(list)
-  // Every bundle has one onMessage of Halley's own.
+  // Every bundle has one onMessage of Halley's own, so only a second one is the author's.
   const hasOnMessage = (code.match(/\bonMessage\(/g)?.length ?? 0) > 1
   const calls = Array.from(code.matchAll(SEND), ([, call, to]) => ({ call, to }))
   return {
@@ -103,8 +107,8 @@ function mailOf({ code, ...version }: ClassCode): Mail {
 }
 
 /**
- * True if either side names the other. A send whose receiver is computed may go to any class that
- * could take it.
+ * Whether the sender's code may send a message to the receiver. It may if either one's code names
+ * the other. A send whose receiver is computed may go to any class that could take it.
  */
 function maySend(sender: Mail, receiver: Mail): boolean {
   if (receiver.senders.includes(`"${sender.name}"`)) return true

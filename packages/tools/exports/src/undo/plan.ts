@@ -66,10 +66,16 @@ export interface Plan {
   readonly classes: readonly { readonly view: ClassView; readonly scope: ClassScope }[]
   /** All classes whose code goes back, as they were. */
   readonly code: readonly ClassView[]
+  /** All classes, as they are now. */
   readonly present: readonly ClassView[]
-  /** Single objects, with marked keys, and those of them that the save lacks. */
+  /**
+   * The marked keys that an import or a restore has written. They go back one by one, and not as a
+   * class.
+   */
   readonly keys: ReadonlySet<string>
+  /** Those of `keys` that the save lacks. They are deleted. */
   readonly absent: readonly string[]
+  /** The release whose page is served again, if that is not the current one. */
   readonly release: EarlierRelease | undefined
   readonly books: Books
   /** Whether some of what goes back may send or receive. */
@@ -78,7 +84,7 @@ export interface Plan {
   readonly risk: string | undefined
   /** What the user may not expect (notes.ts). */
   readonly notes: readonly string[]
-  /** That runs go back, although the outside world does not. */
+  /** The warnings that runs go back, although the outside world does not. */
   readonly warnings: readonly string[]
   goesBack(key: string): boolean
 }
@@ -139,7 +145,8 @@ export async function planOf(
       ? undefined
       : {
           isDeploy: save.about.action === 'deploy',
-          // Any code may have reached the instances that a finished undo has spared.
+          // If this deploy has been undone completely before, the list is ignored: any code may
+          // have reached those instances since.
           before:
             save.about.action === 'deploy' && save.about.isUndone
               ? new Set<string>()
@@ -186,8 +193,9 @@ export async function planOf(
 }
 
 /**
- * The pairs of classes that have exchanged messages since the save. Without counts, those whose
- * code since then may have.
+ * The pairs of classes that have exchanged messages since the save. If the save or the cluster has
+ * no counts of messages, the pairs whose code may have done so.
+ * @param counted the counts at the time of the save
  */
 async function linksOf(
   counted: Traffic | undefined,
@@ -210,7 +218,11 @@ async function linksOf(
   return possibleLinks([...saved, ...since])
 }
 
-/** Whether the file has all instances that the class had. A stored save may lack `partners`. */
+/**
+ * Whether the save or the backup has all instances that the class had. A backup always does. A save
+ * does if it includes the class, or if the class did not exist yet. An older save may lack
+ * `partners`.
+ */
 function hasWhole({ save }: Wanted, contents: Contents, name: string): boolean {
   if (save === undefined || [...save.about.classes, ...(save.about.partners ?? [])].includes(name))
     return true
@@ -240,7 +252,9 @@ function checkKind(saved: ClassView, now: ClassView | undefined): void {
 }
 
 /**
- * @throws CliError KEY_ABSENT, FILE_INVALID unless all that is needed for these classes is there
+ * These classes as the save or the backup has them.
+ * @throws CliError KEY_ABSENT, FILE_INVALID if it lacks one of them or its code, or may lack
+ *   instances
  */
 async function savedClasses(contents: Contents, names: readonly string[]): Promise<ClassView[]> {
   if (names.length > 0 && contents.flaws.length > 0) {

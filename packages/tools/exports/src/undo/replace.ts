@@ -23,12 +23,12 @@ type Contexts = ReadonlyMap<string, string | null>
 /** Objects that are inspected or deleted at the same time. */
 const CONCURRENCY = 64
 
-/** The lifetime of the value that stands in for an object until it is deleted. */
+/** The lifetime of the plain value by which `erase` replaces an object before it deletes it. */
 const ERASED_MS = 600_000
 
 /**
- * The conditions of the plan's single objects. An owned key needs none, because an import only adds
- * to its entries.
+ * Reads the condition under which each of the plan's `keys` is replaced. An owned key needs none,
+ * because an import only adds to its entries.
  */
 export async function contextsOf({ keys, present }: Plan, retries: Retries): Promise<Contexts> {
   const contexts = new Map<string, string | null>()
@@ -49,7 +49,11 @@ export async function contextsOf({ keys, present }: Plan, retries: Retries): Pro
   return contexts
 }
 
-/** Resolves to the marked keys that it has left alone, because they differ from `contexts`. */
+/**
+ * Deletes the objects that go back and are not in the export, and stores the others. Resolves to
+ * the keys that it has left alone, because they no longer meet their condition. Ordered keys have
+ * their prefix.
+ */
 export async function replaceObjects(
   lines: AsyncIterable<Line>,
   plan: Plan,

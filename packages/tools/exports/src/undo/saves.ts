@@ -73,17 +73,21 @@ export interface Scope {
   readonly coming?: readonly ClassCode[]
 }
 
+/** The content of about.json. `classes` and `code` are the names of the classes in the `Scope`. */
 export interface About {
   readonly action: 'deploy' | 'removal' | 'import' | 'restore' | 'undo'
   readonly at: number
   readonly cluster: string
   readonly classes: readonly string[]
   readonly code: readonly string[]
-  /** The classes whose instances it has because of their messages. A stored save may lack this. */
+  /**
+   * The classes whose instances the save has too, because of their messages. An older save may lack
+   * this.
+   */
   readonly partners?: readonly string[]
-  /** The counts of messages just before the save. A stored save may lack them. */
+  /** The counts of messages just before the save. An older save may lack them. */
   readonly traffic?: Traffic | undefined
-  /** Why its sends may not agree with its objects. */
+  /** Why the save's sends may not agree with its objects. Absent if there is no such risk. */
   readonly flaw?: string | undefined
   readonly objects: number
   readonly isUndone?: true
@@ -112,7 +116,10 @@ export class Save {
   readonly folder: string
   readonly id: string
   readonly about: About
-  /** Whether it has a message that waits. Only the command that has made the save knows. */
+  /**
+   * Whether the save has a waiting message. This is not stored, so it is known only to the command
+   * that has made the save.
+   */
   hasMessages = false
 
   constructor(saves: string, id: string, about: About) {
@@ -210,15 +217,18 @@ async function readJson<Content>(file: string): Promise<Content | undefined> {
   }
 }
 
-/** A cluster whose stored id is `none` goes by its name, or else by the node's address. */
+/**
+ * What identifies the cluster in its saves: its id. If it has none, its name, or else the node's
+ * address.
+ */
 async function clusterOf({ node }: NodeOptions, retries: Retries): Promise<string> {
   const { cluster } = await retries.get<Status>('/v1/status')
   return cluster?.id === undefined || cluster.id === 'none' ? (cluster?.name ?? node) : cluster.id
 }
 
 /**
- * Resolves to undefined with --no-save, and if the nodes do not hand out all their objects, as
- * those without a secret may not.
+ * Makes the save of a command, before that changes anything. Resolves to undefined with --no-save,
+ * and if the nodes do not hand out all their objects, as those without a secret may not.
  * @throws CliError FILE_UNWRITABLE, and those of the node; nothing is left behind then
  */
 export async function saveFirst(
@@ -260,7 +270,8 @@ export async function saveFirst(
     // Scripts parse what import and restore print, so these mention the save only at an interactive
     // terminal.
     const isTold = terminal.confirm !== undefined || (action !== 'import' && action !== 'restore')
-    // Without the name of its save, a further undo goes further back.
+    // The save of an undo has to be named. A plain "halley undo" would skip it, and go further
+    // back.
     const undo = action === 'undo' ? `halley undo ${save.id}` : 'halley undo'
     if (isTold && !options.json && objects > 0)
       terminal.out(`saved ${plural(objects, 'object')} first; "${undo}" takes this ${action} back`)
@@ -277,8 +288,8 @@ export async function saveFirst(
     printWarning(terminal, options, warning)
     return undefined
   }
-  // Old saves stay for now during an undo, which may be about to read the oldest, and during a
-  // deploy, which may still be refused.
+  // An undo discards no old saves, because it may be about to read the oldest. A deploy discards
+  // them later (upgrades.ts), because it may still be refused.
   if (action !== 'undo' && action !== 'deploy') await save.discardOldest()
   return save
 }
@@ -362,8 +373,9 @@ async function write(file: string, scope: Scope, retries: Retries, terminal: Ter
 }
 
 /**
- * Whether any of a few keys has sends that wait. An import cancels them, and only a listing can
- * save them.
+ * Whether any key of a small scope has waiting sends. An import would cancel them, so they have to
+ * be saved. But only the full listing of an export has sends, so the keys cannot be fetched one by
+ * one then.
  */
 async function hasWaitingSends({ keys }: Scope, retries: Retries): Promise<boolean> {
   if (typeof keys !== 'object' || keys.size > FEW_KEYS) return false

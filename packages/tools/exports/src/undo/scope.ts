@@ -16,8 +16,8 @@ export interface Sparing {
   /** The save is that of a deploy. Otherwise only `before` is spared. */
   readonly isDeploy: boolean
   /**
-   * The keys that an earlier attempt has spared. Its rollback has given all instances a new
-   * version.
+   * The keys that an earlier attempt at this undo has spared. They have to be remembered, because
+   * that attempt's rollback has given all instances a new version, which hides what they had.
    */
   readonly before: ReadonlySet<string>
 }
@@ -27,16 +27,21 @@ export interface Sparing {
  * (`orderedKey`).
  */
 export interface ClassScope {
+  /** How many instances get their saved state. */
   readonly restored: number
   /** The instances that were created since the save. */
   readonly deleted: readonly string[]
   readonly spared: readonly string[]
   /** All instances that the class has now. */
   readonly existing: readonly string[]
+  /** Whether the object with this key is an instance that goes back. */
   has(key: string): boolean
 }
 
-/** @param sparing undefined to spare none */
+/**
+ * Divides the instances of one class into those that go back and those that are spared.
+ * @param sparing undefined to spare none
+ */
 export async function scopeOf(
   saved: ClassView,
   now: ClassView | undefined,
@@ -48,23 +53,27 @@ export async function scopeOf(
   const isSpared = (key: string): boolean => {
     if (now === undefined || sparing === undefined) return false
     if (!sparing.isDeploy) {
-      // An undo gives the instances that it spares the code that they have. Other code comes from a
-      // later deploy.
+      // The save is not that of a deploy, so an instance is spared only if it is in `before`, and
+      // has got no other code since. An undo gives the instances that it spares the code that they
+      // have, so other code would come from a later deploy.
       const hash = contents.hashOf.get(key)
       const isUntouched =
         hash === undefined || otherVersions(now, key, latestVersion(saved), hash).length === 0
       return sparing.before.has(key) && isUntouched
     }
     const version = versions.get(key)
-    // Whatever is created during a pause gets the earlier code.
+    // An instance that neither the save nor the listing has may still be created. If the rollout is
+    // paused, it gets the earlier code, so it is spared.
     if (version === undefined && !contents.keys.has(key) && now.isPaused) return true
-    // A version above the stable one may have spread since the save, also if it was paused then.
+    // `others` are the versions with other code that may have reached this instance. They begin
+    // above the save's stable version, because a rollout that was paused at that time may have
+    // continued since.
     const others = otherVersions(now, key, saved.stable, targetsOf(saved)[0]?.hash)
     // An instance that is gone is spared only if no other code can have reached it.
     if (version === undefined) return others.length === 0
     if (sparing.before.has(key)) return !others.includes(version)
-    // An instance below all those versions never had them. That is certain only if all nodes
-    // answered.
+    // An instance whose version is below all of `others` never had them. That is certain only if
+    // all nodes answered, since a silent one may have a newer copy.
     return others.every((other) => isComplete && other > version)
   }
   const has = (key: string): boolean => isInstanceOf(saved, key) && !isSpared(key)
@@ -91,7 +100,7 @@ function otherVersions(
   const numbers = Array.from({ length: latestVersion(now) - after }, (_, at) => after + 1 + at)
   return numbers.filter((number) => {
     const version = now.versions.find((one) => one.version === number)
-    // The catalog has dropped it, so it may have been anything.
+    // The catalog of classes no longer lists this version, so it may have had any code.
     if (version === undefined) return true
     const percent = number === latestVersion(now) ? now.percent : (version.percent ?? 100)
     return version.hash !== hash && isInShare(bareKey(key), percent)
@@ -107,7 +116,9 @@ export async function instancesOf(view: ClassView | undefined, retries: Retries)
   const found = { versions: new Map<string, number>(), isComplete: true }
   if (view === undefined || view.state === 'removing') return found
   for await (const { instances, silent } of instancePages(retries, view.name)) {
-    // Always-writable instances have copies at other nodes, and must come back while one is down.
+    // For an ordered class, a node that does not answer is an error. For an always-writable one it
+    // is not: its instances have copies at other nodes, and an undo has to work while one node is
+    // down.
     if (view.ordered) checkComplete(silent)
     found.isComplete &&= silent.length === 0
     for (const { id, version } of instances)

@@ -28,8 +28,8 @@ import { checkWritable, NEVER_SAVED, type SaveOptions, saveFirst } from './saves
  * ordered/classes/src/classes/changes.ts does, since the handler may be inherited.
  */
 async function hasOnUpgrade(code: string): Promise<boolean> {
-  // A deploy changes no run. If it saved them, an undo would rewind them, and they would repeat
-  // their calls.
+  // A workflow never counts, because a deploy changes none of its runs. If the deploy saved them,
+  // an undo would rewind them, and they would repeat their calls.
   if (isWorkflow(code)) return false
   // Loaded only here, so that the other commands start faster.
   const { evaluate } = await import('halley/internal')
@@ -61,7 +61,8 @@ async function classesToSave(all: readonly Compiled[], options: DeployOptions, r
     const view = present.find(({ name, state }) => name === one.name && state !== 'removing')
     if (view === undefined || isDeployed(one, view, options.percent)) continue
     if (!(await hasOnUpgrade(one.code))) code.push(view)
-    // The save of a deploy that changes nothing would hide the one before it.
+    // A deploy that changes nothing makes no save. "halley undo" takes the latest save, so that one
+    // would hide the save before it.
     else if (!isDeployed(await asStored(one, view, retries), view, options.percent))
       classes.push(view)
   }
@@ -69,8 +70,9 @@ async function classesToSave(all: readonly Compiled[], options: DeployOptions, r
 }
 
 /**
- * A node keeps its code if the new one differs only in the bundler's warnings. If it does not hand
- * that code out, the save reports why.
+ * The class with the code that the node would have after the deploy. A node keeps its present code
+ * if the new code differs only in the bundler's warnings. If the node does not hand its code out,
+ * the error is ignored here, and the save reports it.
  */
 async function asStored(one: Compiled, view: ClassView, retries: Retries): Promise<Compiled> {
   const hash = view.versions.at(-1)?.hash
@@ -116,7 +118,8 @@ export async function undoably<T>(
   const coming = all.map(({ name, code }) => ({ name, code, isWorkflow: isWorkflow(code) }))
   const save = await saveFirst('deploy', { classes, code, coming }, options, terminal)
   const deployed = await deploy().catch(async (error: unknown) => {
-    // The save of a deploy that was refused would hide the one before it.
+    // If the deploy was refused and has changed no class, its save is discarded. Otherwise "halley
+    // undo" would take that save instead of the one before it.
     const isRefused = error instanceof CliError && error.details.outcome === undefined
     const now = isRefused ? await deployedClasses(retries) : []
     const byName = new Map(now.map((view) => [view.name, view]))

@@ -45,9 +45,9 @@ export default class Coral extends Kademlia {
     clusterSize: (node: Coral) => node.#clusters.at(-1)?.members.size
   }
 
-  /** From level 1 on. */
+  /** The clusters that this node is in, from level 1 on. */
   #clusters: Cluster[] = []
-  /** By level. */
+  /** The node's routing table at each level. */
   #tables: IdSet[] = [this.contacts]
   /** By key: when its values were stored, and when puts passed it. */
   readonly #storedAt = new Map<number, number[]>()
@@ -60,7 +60,7 @@ export default class Coral extends Kademlia {
     this.#clusters = []
     for (const diameter of DIAMETERS_MS.slice(1, levels))
       this.#clusters.push(this.#enter(this.#clusters.at(-1)?.inner ?? regions, diameter))
-    // By then the other first nodes have their clusters, too.
+    // The tables are filled a moment later, when the other initial nodes have their clusters too.
     this.after(0, () => this.#fillTables())
     this.every(10 * MINUTE, () => this.#fillTables())
   }
@@ -119,7 +119,10 @@ export default class Coral extends Kademlia {
     return nearer.sort((a, b) => byBit(a, b) || (a ^ this.id) - (b ^ this.id)).slice(0, 3)
   }
 
-  /** Asks one node after the other. @param visit runs at each, and returns the next hops */
+  /**
+   * Asks one node after the other, on the way to the key.
+   * @param visit runs at each node, and returns the next hops
+   */
   #walk(lookup: Walk, hops: number[], visit: (node: Coral) => number[], done: () => void) {
     const [id, ...others] = hops
     if (id === undefined || !lookup.isRunning) return done()

@@ -1,3 +1,5 @@
+// The page's client, which connects it to the nodes.
+
 import { type ClientOptions, createClient, createUser } from 'halley-dht/client'
 
 // The nodes and the token. In development the plugin for Vite serves this file, and in production
