@@ -1,4 +1,4 @@
-// Arguments as people type and paste them.
+// Tests the parsers of arguments, with texts as people type and paste them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
@@ -129,7 +129,7 @@ test('one use of a repeatable option may list several values', () => {
   assert.deepEqual(collectValues(`${one}\r\n`, undefined), [one])
   assert.deepEqual(collectValues(`${one}, ${two}`, ['x']), ['x', one, two])
   assert.deepEqual(collectValues(`${one}\n${two}\n`, undefined), [one, two])
-  // Whoever gets the list says what is wrong with an empty text.
+  // An empty text stays in the list, so that the code that uses the list can refuse it.
   for (const text of ['', ' ', '\n']) assert.deepEqual(collectValues(text, undefined), [''])
 })
 

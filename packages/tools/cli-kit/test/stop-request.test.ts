@@ -1,3 +1,5 @@
+// Tests what asks a long-running command to stop: signals, the end of its standard input (the
+// lifeline), a new parent process, and a closed terminal.
 import assert from 'node:assert/strict'
 import { EventEmitter } from 'node:events'
 import { PassThrough } from 'node:stream'

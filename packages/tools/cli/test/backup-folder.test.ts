@@ -202,8 +202,9 @@ for (const isAside of [false, true])
     await first.node.delete('old')
     await second.node.set('new', 1)
 
-    // The folder as a kill would leave it. A lock ends with its process, and a copy of its files
-    // would end it too.
+    // After each rename or removal, the folder is copied, as a kill at that step would leave it.
+    // The files of locks are left out: a lock ends with its process, and copying its files would
+    // end it too.
     const states: string[] = []
     let isCopying = false
     for (const name of ['renameSync', 'rmSync'] as const) {
@@ -231,7 +232,7 @@ for (const isAside of [false, true])
     for (const state of states) {
       const keys = await keysIn(state)
       seen.push(keys.join())
-      // The marker tells that not all subfolders with a database belong to one backup.
+      // Without the marker INCOMPLETE, all subfolders with a database have to belong to one backup.
       const copies = readdirSync(state).map((name) => join(state, name))
       if (!existsSync(join(state, 'INCOMPLETE')) && keys.join() === 'new')
         assert.equal(copies.filter((copy) => existsSync(join(copy, 'halley.mdb'))).length, 1, state)

@@ -79,11 +79,12 @@ test('a restore of one key reads no other object, and checks the pages of the co
   await source.ordered.put('unwanted', { value: 2 })
   await captured('backup', join(folder, 'made'), '--node', gateway.url)
   await source.stop()
-  // This process has checked the files that it has made.
+  // The backup is copied, because this process would skip the check of files that it has made
+  // itself.
   fs.cpSync(join(folder, 'made'), backup, { recursive: true })
   const target = await startNode(t, join(folder, 'target'))
-  // Each value that is read has its checksum verified, and the check of a file begins with its
-  // permissions.
+  // These spies count the work: each value that is read has its checksum verified (`crc32`), and
+  // each check of a file begins with its permissions (`accessSync`).
   const [checksums, accesses] = [t.mock.method(zlib, 'crc32'), t.mock.method(fs, 'accessSync')]
   syncBuiltinESMExports()
   t.after(() => {

@@ -1,3 +1,4 @@
+// Tests the BitTorrent flags of `halley start`, and the commands of `halley tracker`.
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
@@ -59,7 +60,8 @@ test('start --bittorrent --tracker prints its addresses, serves clients, and sto
     '--http',
     '127.0.0.1:0'
   ]
-  // The node would take this port for UDP too.
+  // The node listens on this TCP port, and would bind the UDP port of the same number too, which
+  // BitTorrent needs.
   const port = await freePort()
   const places = [
     '--listen',

@@ -1,4 +1,4 @@
-// The commands with objects of several files.
+// Tests the commands with an object whose code imports other files.
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

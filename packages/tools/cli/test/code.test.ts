@@ -1,4 +1,5 @@
-// What an author asks about an object's code: pins, sources.
+// Tests the commands that concern an object's code: `halley put` with --code, --update and --pin,
+// and `halley source`.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'

@@ -31,13 +31,16 @@ test('a node started without nohup stops cleanly when its terminal ends', {
 })
 
 interface Started {
-  /** Of the leader of its group, or of the program that plays its terminal. */
+  /**
+   * The process id of the leader of the node's process group, or of the program that plays its
+   * terminal.
+   */
   readonly pid: number
   readonly http: string
   said(): Promise<string>
 }
 
-/** A node in a session of its own, by `command`. */
+/** Starts a node through `command`, in a session of its own. */
 async function started(
   t: TestContext,
   command: readonly string[],

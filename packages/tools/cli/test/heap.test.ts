@@ -1,3 +1,4 @@
+// Tests the flag of V8's garbage collector that a started node sets (src/node/heap.ts).
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { cachedDataVersionTag, setFlagsFromString } from 'node:v8'

@@ -1,3 +1,5 @@
+// Tests `halley init` and `halley lab init`: their projects run, and depend on the right copy of
+// Halley.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { cp, mkdir, readdir, readFile, stat, symlink, writeFile } from 'node:fs/promises'
@@ -10,7 +12,7 @@ import { captured } from './captured.ts'
 
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url))
 
-/** Where npm has nothing to install, as all packages are in reach. */
+/** A folder in which npm has nothing to install, because Node finds all packages from there. */
 async function folderWithPackages(t: TestContext): Promise<string> {
   const folder = temporaryFolder(t)
   await symlink(join(ROOT, 'node_modules'), join(folder, 'node_modules'), 'junction')
@@ -26,15 +28,15 @@ test('init makes a project that runs, and passes its test', async (t) => {
   const tried = await captured('try', join(folder, 'word-count.aso.ts'), '--json')
   assert.deepEqual(JSON.parse(tried.out).reply, { total: 0, gets: 1 })
 
-  // A runner inside a runner speaks to the outer one, unless it does not know of it.
+  // The project's tests must not inherit this variable, or their test runner would report to ours.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env
   const tested = spawnSync('npm test', { cwd: folder, encoding: 'utf8', env, shell: true })
   assert.equal(tested.status, 0, tested.stdout + tested.stderr)
   assert.match(tested.stdout, /pass 3/)
 })
 
-// With each change, the templates are compiled as a part of the checkout, and the guide's project
-// with its own settings.
+// These tests run only for a release. Each change already compiles the templates as a part of the
+// checkout, and the guide's project with its own settings.
 for (const command of [['init'], ['lab', 'init']])
   test(`${command.join(' ')} makes a project that compiles [release]`, async (t) => {
     const folder = join(await folderWithPackages(t), 'word-count')

@@ -1,3 +1,4 @@
+// Tests the launcher (bin/halley.js), and the bundles of the program that it builds and caches.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
@@ -136,8 +137,8 @@ test('the bundle is small, and is built again only when a source has changed', a
       )
     }
     const files = (await readdir(join(builds, build))).filter((file) => !isApplication(file))
-    // Each library that they share with the node splits a chunk, though, and so does each lazy
-    // import. Unbundled, there are thousands of files.
+    // The applications' files are not counted. But each library that they share with the node
+    // splits a chunk, and so does each lazy import. Unbundled, there are thousands of files.
     assert.ok(files.length < 300, `few files: ${files.length}`)
   }
 })

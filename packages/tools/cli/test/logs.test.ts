@@ -1,3 +1,4 @@
+// Tests `halley logs` for a single object, against gateways over fake nodes.
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { startGateway } from '@halley/gateway'

@@ -1,5 +1,5 @@
-// The mistakes that first objects are made with: each is named, with its place where there is one,
-// and with what to do instead.
+// Tests the errors for mistakes that beginners make in an object's code. Each error names the
+// mistake, its place if there is one, and what to do instead.
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

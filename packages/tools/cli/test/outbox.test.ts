@@ -12,8 +12,8 @@ import { eventually, until } from '../../../../test/support/wait.ts'
 import { captured, running } from './captured.ts'
 
 /**
- * Each run of `transfer` draws an item, so the webhook of a discarded run would be in no account's
- * list.
+ * Each run of `transfer` draws a random item, and sends it in its webhook. If a run were discarded
+ * and its webhook sent all the same, that item would be in no account's list.
  */
 const ACCOUNT = `import { comet, Refusal } from 'halley-dht/object'
 export default class Account {

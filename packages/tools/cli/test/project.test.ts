@@ -51,7 +51,8 @@ test('a class that only gains a warning from a later bundler keeps its version',
   assert.equal(await versions(), 'queue 1')
   assert.match((await deploy()).out, /^nothing has changed: queue/)
 
-  // A save would hide that of the deploy before from `halley undo`.
+  // A deploy that changes nothing must make no save. `halley undo` would take it instead of the
+  // save of the previous deploy.
   const saves = join(folder, '.saves')
   const { code: status, err } = await captured(
     'deploy',

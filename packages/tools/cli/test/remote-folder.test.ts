@@ -1,3 +1,4 @@
+// Tests the warning about a data folder on a network file system.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { remoteFolder } from '../src/node/remote-folder.ts'

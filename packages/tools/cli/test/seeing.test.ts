@@ -1,4 +1,5 @@
-// What operators read: status, hints and the ring, of a node that says what the test wants.
+// Tests what `halley status`, `hints` and `ring` print, for a fake node whose answers each test
+// chooses.
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
 import { startGateway } from '@halley/gateway'

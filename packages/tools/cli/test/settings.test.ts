@@ -1,3 +1,4 @@
+// Tests the settings files of `--config`.
 import assert from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'

@@ -1,3 +1,4 @@
+// Tests `halley keygen` and `halley sign`.
 import assert from 'node:assert/strict'
 import { createPublicKey, verify } from 'node:crypto'
 import { readFile, stat } from 'node:fs/promises'

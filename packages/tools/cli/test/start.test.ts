@@ -1,3 +1,4 @@
+// Tests `halley start` in a real process: its flags, its log, and its clean stop.
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'

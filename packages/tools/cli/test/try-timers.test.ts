@@ -1,3 +1,4 @@
+// Tests that `halley try` warns of more timers than a node allows.
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,3 +1,4 @@
+// Tests `halley try`, which runs one handler without a node.
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

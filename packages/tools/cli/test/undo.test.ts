@@ -308,7 +308,8 @@ test('a node makes backups that restore, and warns while it cannot', {
     name.endsWith('.jsonl') && readFileSync(join(backups, name), 'utf8').includes('blue')
   await until(() => existsSync(backups) && readdirSync(backups).some(holdsIt))
   const kept = join(folder, 'kept')
-  // The node would create the folder again.
+  // The node is paused while its backup folder is replaced by a file, or it would create the folder
+  // again.
   node.child.kill('SIGSTOP')
   renameSync(backups, kept)
   writeFileSync(backups, '')

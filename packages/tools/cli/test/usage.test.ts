@@ -1,3 +1,4 @@
+// Tests the help of the commands, and how they report wrong usage.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { captured, GREETING } from './captured.ts'

@@ -1,4 +1,4 @@
-// What the web worker of the console has in place of Node.js does what Node.js does.
+// Tests that the console's browser versions of Node.js functions behave like the originals.
 import assert from 'node:assert/strict'
 import { Buffer as NodeBuffer } from 'node:buffer'
 import * as node from 'node:crypto'

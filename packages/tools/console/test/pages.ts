@@ -54,8 +54,8 @@ export async function startNodes(
 }
 
 /**
- * A page on which everything is an error that a browser complains of, and each request to another
- * host.
+ * Opens the console of a node. Anything that the browser complains of counts as a fault, and so
+ * does each request to another host.
  */
 export async function openConsole(t: TestContext, node: string, hash = '#objects'): Promise<Page> {
   const page = await browser!.newPage({ viewport: { width: 1280, height: 800 } })

@@ -1,4 +1,4 @@
-// The console states each problem once.
+// Tests that the console's Network section states each problem of the cluster once.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { problemsOf } from '../src/page/problems.ts'

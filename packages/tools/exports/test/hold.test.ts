@@ -1,4 +1,5 @@
-// The hold of an undo says when it has failed to let calls in again.
+// Tests that an undo warns if it fails to end its hold, which keeps calls from the classes that it
+// replaces.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CliError, type Retries } from '@halley/cli-kit'

@@ -1,5 +1,5 @@
-// Holds the manual's table for planning against the files of a real node. Each figure has to
-// suffice, and must not be twice what is needed.
+// Checks the manual's table for planning disk space against the files of a real node. Each figure
+// has to suffice, and must not be twice what is needed.
 import assert from 'node:assert/strict'
 import { randomBytes, randomUUID } from 'node:crypto'
 import { readdirSync, readFileSync, statSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// The lists of a save are read up to a limit.
+// Tests the size limit with which the lists of a save for `halley undo` are read.
 import assert from 'node:assert/strict'
 import { truncateSync } from 'node:fs'
 import { join } from 'node:path'

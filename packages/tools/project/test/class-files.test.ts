@@ -1,3 +1,4 @@
+// Tests that a project's file in another encoding than UTF-8 is reported, and not skipped.
 import assert from 'node:assert/strict'
 import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
