@@ -1,6 +1,6 @@
 // Adds the user's credentials to the client's requests: a signature (a "proof", see user.ts) or a
-// JWT. It sends the requests for one key in the order in which they were made. The methods for
-// objects (key-space.ts) and for classes (instances.ts) share this.
+// JWT. It sends the requests for one key in the order in which they were made. It serves the
+// methods for objects (key-space.ts), classes (instances.ts), rooms and owned keys.
 import { steadyMs } from '@halley/clock'
 import {
   type HttpRequest,
@@ -24,10 +24,11 @@ import {
 import { Watch, type Watched } from './watch.ts'
 
 /**
- * In milliseconds: the longest that nodes wait for a later reply, and a margin in which they answer
- * once the wait is over.
+ * The longest `wait` that nodes allow. A request with `wait` stays open until a handler or a method
+ * that has deferred its reply sends it (a "later reply").
  */
 const LONGEST_WAIT_MS = 600_000
+/** The time that a node gets to answer once the `wait` is over. */
 const WAIT_MARGIN_MS = 10_000
 
 /**
@@ -42,6 +43,7 @@ export interface CallerInit {
   readonly jwt?: JwtSource | undefined
   /** Aborts when the client is closed. */
   readonly closed?: AbortSignal
+  /** The cluster that the user signs for. Undefined: a node is asked for the cluster's names. */
   readonly cluster: string | undefined
   readonly timeoutMs: number
 }
@@ -57,6 +59,7 @@ export class Caller {
   readonly #queues = new Map<string, Queue>()
   /** For each object's key: a promise that resolves when its latest request has its credentials. */
   readonly #preparing = new Map<string, Promise<unknown>>()
+  /** Shared by this caller's watches: see `Watcher.progress` in watch.ts. */
   readonly #progress = { begun: 0 }
 
   constructor(init: CallerInit) {
@@ -107,6 +110,7 @@ export class Caller {
     return { 'halley-owner': await proveOwner(owner, signed, intent, await this.#audienceToSign()) }
   }
 
+  /** The names of the cluster for which a signature is valid (its claim `aud`). */
   async #audienceToSign(): Promise<Claims['aud']> {
     const { cluster } = this.#init
     return cluster === undefined ? this.#namesOfCluster() : [cluster]
@@ -143,6 +147,10 @@ export class Caller {
     }
   }
 
+  /**
+   * Sends a request, with a proof if the client has a user. If a node refuses the proof because it
+   * names another cluster, the request is signed and sent once more.
+   */
   async #askSigned(
     http: HttpRequest,
     signed: Signed,
@@ -164,8 +172,8 @@ export class Caller {
   }
 
   /**
-   * If the JWT has expired, the request is sent once more with a fresh one, unless that is another
-   * user's.
+   * Sends a request with the current JWT. If a node finds that JWT expired, the request is sent
+   * once more with a fresh one, unless the fresh JWT names another user.
    */
   async #askWithJwt(
     jwts: Jwts,
@@ -186,8 +194,9 @@ export class Caller {
   }
 
   /**
-   * Signing and getting a JWT take varying times, so a request waits until earlier ones for its key
-   * are sent. Calls are ordered by turns.ts.
+   * Sends a request once its credentials are ready, and after the earlier requests for its key.
+   * Signing and getting a JWT take varying times, so requests could otherwise overtake each other.
+   * A call of a method (it has a `turn`) does not wait here, because turns.ts orders the calls.
    */
   async #send(
     http: HttpRequest,
@@ -225,6 +234,7 @@ export class Caller {
       },
       // The requests that wait for the names get the error.
       () => {
+        // A failure is not cached.
         audience.untilMs = 0
       }
     )

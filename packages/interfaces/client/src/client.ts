@@ -142,6 +142,7 @@ export class Client extends KeySpace {
     this.#init = { ...common, connection }
     this.#caller = new Caller(this.#init)
     this.#jwts = Jwts.of(jwt)
+    // React's hooks find the JWTs under this property.
     for (const owner of [this, this.#instances])
       Object.defineProperty(owner, JWTS, { value: this.#jwts })
   }
@@ -168,7 +169,7 @@ export class Client extends KeySpace {
   /**
    * Joins a [room](../build/rooms.md): an instance of a class that extends `Room`. After a failure
    * it joins again, at any node, and says that events may have been missed.
-   * @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE, if the presence or an argument is
+   * @throws HalleyError VALUE_INVALID, VALUE_TOO_LARGE for the presence or an argument
    */
   room<T = AnyClass>(name: string, id: string, options: RoomOptions<T> = {}): RoomHandle<T> {
     return this.#rooms.join(name, id, options)
@@ -238,6 +239,7 @@ function ownServer(): string {
   return url.origin + (/^(.*)\/client\.js$/.exec(url.pathname)?.[1] ?? '')
 }
 
+/** Normalizes an entry of `nodes`: `node1:7070/` becomes `http://node1:7070`. */
 function addressOf(text: string): string {
   const url = URL.parse(/^\w+:\/\//.test(text) ? text : `http://${text}`)
   if (url !== null && /^https?:$/.test(url.protocol))

@@ -9,8 +9,10 @@
 // then give it at most one effect (packages/dht/request-path/src/request/receipts.ts). Any other
 // request whose answer is lost ends with TIMEOUT.
 //
-// A lost connection does not tell whether a request has run. If an attempt may have run, the error
-// has `outcome: 'unknown'`.
+// A lost connection does not tell whether a request has run. If an attempt may have run, the
+// request is "in doubt", and its error has `outcome: 'unknown'`.
+//
+// `Connection` tries one node at a time. hedging.ts combines several connections, one per node.
 
 import { steadyMs } from '@halley/clock'
 import { backoffMs, causeOf, effectOf, isRemembered, retryOf } from '@halley/model/retries'
@@ -37,7 +39,7 @@ export function isForClass({ path }: HttpRequest): boolean {
   return path.startsWith(CLASSES_PATH)
 }
 
-/** A parameter that is undefined is left out. */
+/** Appends a query string to the path. A parameter that is undefined is left out. */
 export function withQuery(path: string, query: Readonly<Record<string, unknown>>): string {
   const parts = Object.entries(query).flatMap(([name, value]) =>
     value === undefined ? [] : `${name}=${encodeURIComponent(String(value))}`
@@ -57,7 +59,7 @@ export interface RequestOptions extends Pick<LinkRequestOptions, 'onPart' | 'isW
    * those of a request with an idempotency key.
    */
   readonly isOwnId?: boolean
-  /** The caller retries, so the first failure ends the request. */
+  /** The first failure ends the request, because hedging.ts or a room does the retrying. */
   readonly isSentOnce?: boolean
   /** Turns hedging off (hedging.ts): the next node is asked only after this one has failed. */
   readonly isUnhedged?: boolean
@@ -67,7 +69,7 @@ export interface RequestOptions extends Pick<LinkRequestOptions, 'onPart' | 'isW
    * Milliseconds until it fails, all attempts included. Infinity if the node enforces the timeout.
    */
   readonly timeoutMs: number
-  /** How long the node waits for a later reply. */
+  /** How long the node waits if a handler or a method defers its reply (a "later reply"). */
   readonly wait?: string | number | undefined
   /** For a call: its place among the calls on its instance. */
   readonly turn?: Turn | undefined
@@ -85,13 +87,15 @@ export interface Transport {
   close(): void
 }
 
+/** A request from `ask` until it ends, with the state of its attempts. */
 interface Request extends RequestOptions, LinkRequestOptions {
   readonly http: HttpRequest
   /** The request as JSON, without its headers. */
   readonly text: string
   readonly done: (outcome: Reply | HalleyError) => void
-  /** Dropped once an attempt has to be sent without it. */
+  /** Sent with every attempt. */
   idempotencyKey?: string | undefined
+  /** How often it was retried after an error response. The backoff grows with this count. */
   attempts: number
   /** When it may be sent again. */
   nextMs: number
@@ -112,19 +116,21 @@ interface Request extends RequestOptions, LinkRequestOptions {
 const NEVER_OPENED = /^(ORIGIN|HOST)_FOREIGN$/
 
 /**
- * Requests in flight at once, not counting those that wait for a later reply. The others wait here.
+ * The limit on requests in flight at once. Watches and requests that wait for a later reply do not
+ * count. Further requests are queued in `#waiting`.
  */
 const MAX_IN_FLIGHT = 256
 
 /**
- * Watches that are sent and have had no answer yet. The others wait here, and requests overtake
- * them. Thousands at once would stall the node until it counts as silent.
+ * The limit on watches that are sent and have had no answer yet. Further watches are queued in
+ * `#waiting`, where other requests overtake them. Thousands at once would stall the node until the
+ * client takes it for dead.
  */
 const MAX_STARTING = 256
 
 /**
- * Pauses between connections stop growing after this many rounds, at about 400 ms. With longer
- * ones, calls miss a node's return.
+ * A round is one attempt to connect to each node. The pause between rounds stops growing after this
+ * many, at about 400 ms. With longer pauses, calls would time out although a node is back.
  */
 const BACKOFF_ROUNDS = 3
 
@@ -132,6 +138,7 @@ export class Connection implements Transport {
   readonly #nodes: readonly string[]
   readonly #token: string | undefined
   readonly #times: typeof TIMEOUTS
+  /** The requests that wait for an open connection, for room on it, or for their backoff. */
   readonly #waiting = new Set<Request>()
   /** The connection for new requests. Earlier ones may still have requests in flight. */
   #link: Link<Request> | undefined
@@ -237,6 +244,10 @@ export class Connection implements Transport {
     }
   }
 
+  /**
+   * Sends one attempt. Its header `Halley-Elapsed` has the milliseconds since the first attempt
+   * that may have run, or 0 if there is none.
+   */
   #send(link: Link<Request>, request: Request): void {
     const { id, http, text, idempotencyKey, mayHaveRun } = request
     if (mayHaveRun && !isSafeToRetry(request)) return request.done(unknownOutcome(http))
@@ -258,7 +269,8 @@ export class Connection implements Transport {
         this.#sendWaiting(steadyMs())
       },
       begun: () => {
-        // Looking through the waiting requests after each answer would take quadratic time.
+        // More watches are sent when half of the starting ones have had an answer. Looking through
+        // the waiting requests after each answer would take quadratic time.
         if (link.starting.size === MAX_STARTING / 2) this.#sendWaiting(steadyMs())
       },
       answered: (request, reply) => this.#answered(link, request, reply),
@@ -290,7 +302,8 @@ export class Connection implements Transport {
     const isOverloaded = causeOf(error) === 'load'
     const isUndecided = effectOf(error) === 'unknown'
     const hasId = request.idempotencyKey !== undefined || request.isOwnId === true
-    // Nodes give every retry with the same id a remembered error again, so that is not transient.
+    // A node that has recorded an error gives it to every retry with the same id, so such an error
+    // is not transient.
     const isTransient = !isOverloaded && retryOf(error) === 'now' && !(hasId && isRemembered(error))
     if (isTransient && this.#nodes.length > 1) this.#failOver(link)
     if (isOverloaded || (isTransient && isSafeToRetry(request))) {
@@ -302,7 +315,9 @@ export class Connection implements Transport {
       if (isOverloaded) request.onBusy?.(error)
       this.#retry(request, error, retryAfterMs(error))
     } else if (isAboutCaller(error) || (code === 'PRECONDITION_FAILED' && !hasId)) {
-      // Without the id, the condition may have been broken by an earlier attempt.
+      // Neither error shows that an earlier attempt has failed too. A node refuses a caller without
+      // looking for earlier attempts. And without an id, it may be the request's own earlier
+      // attempt that has made the condition false.
       request.done(request.mayHaveRun ? lastError(request, error) : reply)
     } else {
       // Only the object's own answer to a request with an id settles what earlier attempts did.
@@ -317,6 +332,7 @@ export class Connection implements Transport {
     }
   }
 
+  /** Queues the request again, after a backoff of at least `minMs`. Fails it if no time is left. */
   #retry(request: Request, error: HalleyError, minMs: number): void {
     request.error = error
     request.nextMs = steadyMs() + Math.max(minMs, jitteredBackoffMs(request.attempts++))
@@ -332,7 +348,11 @@ export class Connection implements Transport {
     link.finish()
   }
 
-  /** @param isFinal a retry would fail with the same error */
+  /**
+   * Handles the end of a connection: moves on to the next node, and retries or fails the requests
+   * that were in flight.
+   * @param isFinal a retry would fail with the same error, so the queued requests fail too
+   */
   #closed(link: Link<Request>, error: HalleyError, isFinal: boolean): void {
     this.#links.delete(link)
     this.#lastError = error
@@ -371,6 +391,10 @@ export class Connection implements Transport {
     this.#sendWaiting(nowMs)
   }
 
+  /**
+   * Fails the requests that have timed out, checks that the nodes are alive, and sends what is due.
+   * The timer stops when no request is left.
+   */
   #tick(nowMs: number): void {
     for (const request of this.#waiting) {
       if (request.endMs > nowMs) continue
@@ -461,6 +485,7 @@ export function clientClosed(): HalleyError {
   return new HalleyError('STOPPING', 'this client was closed before the answer came')
 }
 
+/** The error of a request that may have reached a node, and got no answer. */
 export function unknownOutcome(http: HttpRequest): HalleyError {
   const { method, path } = http
   const message =
@@ -480,6 +505,7 @@ export function jitteredBackoffMs(attempts: number): number {
   return backoffMs(attempts, 50, 5_000) * (0.5 + Math.random())
 }
 
+/** Sleeps for the backoff that follows this many attempts. */
 export function pause(attempts: number, signal?: AbortSignal): Promise<void> {
   return sleep(jitteredBackoffMs(attempts), signal)
 }

@@ -1,11 +1,12 @@
 // Finds out why a node cannot be reached. A WebSocket never says why it did not open, whereas
 // `fetch` names the cause: a refused connection, an unknown host, or a certificate that is not
-// trusted.
+// trusted. connection.ts adds that cause to its errors.
 import { ownConnection } from './dispatcher.ts'
 import { HalleyError } from './errors.ts'
 
 const PROBE_MS = 4_000
 
+/** The codes of Node.js for a certificate whose issuer is not trusted. */
 const UNTRUSTED = /SELF_SIGNED|UNABLE_TO_(?:VERIFY|GET_ISSUER)/
 
 export class Diagnosis {
@@ -20,7 +21,8 @@ export class Diagnosis {
    */
   failed(node: string): void {
     if (++this.#failures < 3 || this.#causes.has(node)) return
-    // Browsers hide the cause from pages, and show it in their own console.
+    // No probe is sent from a browser, which hides the cause from pages and shows it in its
+    // console.
     if ('origin' in globalThis) return
     this.#causes.set(node, undefined)
     const { signal } = this.#probes
@@ -49,6 +51,7 @@ export class Diagnosis {
     return new HalleyError(error.code, message, error.details, cause)
   }
 
+  /** Forgets the failures and aborts the probes: a connection has opened, or the client closes. */
   clear(): void {
     this.#failures = 0
     this.#causes.clear()

@@ -1,5 +1,6 @@
-// The client's error class. It has the same codes and details as the library's HalleyError, which
-// it cannot import because that needs Node.js.
+// The client's error class, and helpers that turn a node's answers into errors. The class has the
+// same codes and details as the library's HalleyError, which needs Node.js and so cannot be
+// imported here.
 import type { Failed } from '@halley/aso/recovery'
 
 /**
@@ -109,9 +110,10 @@ export function retryAfterMs({ details }: Pick<Failed, 'details'>): number {
 }
 
 /**
- * Marks the error of a request that may have taken effect. The reason of an abort keeps its
- * identity, because programs compare it with `signal.reason`. Only a reason that cannot take a
- * property is replaced.
+ * Adds `details.outcome: 'unknown'` to the error of a request that may have taken effect. The error
+ * is changed in place, because it may be the reason of an abort, which programs compare with
+ * `signal.reason`. A reason that cannot take a property, such as a string, is replaced by a
+ * TIMEOUT.
  */
 export function inDoubt<T>(error: T): T | HalleyError {
   const details = { ...Object(error).details, outcome: 'unknown' }

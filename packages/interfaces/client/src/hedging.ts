@@ -1,18 +1,21 @@
-// Sends the client's requests for ordered objects and for classes. A request with an id takes
-// effect once, wherever its attempts arrive, so every failure is retried.
+// Sends the client's requests for ordered objects and for classes. A request with an id (its
+// idempotency key) takes effect once, wherever its attempts arrive, so every failure is retried.
 //
 // A node that cannot reach a Raft majority looks healthy, and needs most of a request's time to
 // refuse. So the client does not wait for that: it hedges, by sending the request to the next node
 // as well. The node that answers first gets the next requests.
 //
-// The coordinator of an always-writable instance refuses a retry that might be a second effect.
-// That refusal has an `outcome`, and is final.
+// A class may also be always-writable, and have no Raft groups. If the coordinator of such an
+// instance cannot rule out that a retry would run the method a second time, it refuses the retry.
+// That error has the detail `outcome`, and ends the request.
 //
-// A call is hedged only once it is the first in the queue of its instance. Until then it follows
-// the call in front of it (turns.ts). Its `turn` is its place in that queue; other requests have
-// none. `turn.lead` is its attempt in flight that the next call may follow, and `turn.waits` says
-// that it may be answered long after it has run. The queue calls `turn.proceed` whenever the call
-// may be able to move on.
+// Calls on one instance keep their order (turns.ts). Only the first call in the instance's queue is
+// hedged. A later call is pipelined: it "follows" the call in front of it to the same node. A
+// call's `turn` is its place in the queue; other requests have none.
+//
+//   turn.lead      the call's attempt in flight, if the next call may follow that attempt
+//   turn.waits     the call has the option `wait`, so it may be answered long after it has run
+//   turn.proceed   set here, and called by the queue whenever the call may be able to move on
 
 import { steadyMs } from '@halley/clock'
 import { causeOf, effectOf, isRemembered, retryOf } from '@halley/model/retries'
@@ -37,8 +40,8 @@ import type { Lead, Turn } from './turns.ts'
 const HEDGE_MS = 1_000
 
 /**
- * Pauses stop growing after this many rounds, at about 400 ms, because an election is over within
- * seconds.
+ * A round is one failed attempt at each node. The pause between rounds stops growing after this
+ * many, at about 400 ms, because an election is over within seconds.
  */
 const BACKOFF_ROUNDS = 3
 
@@ -105,6 +108,7 @@ class Call {
   /** The attempts in flight, by the index of their node. */
   readonly #attempts = new Map<number, AbortController>()
   readonly #outcome = Promise.withResolvers<Reply>()
+  /** The index of the node that gets the next attempt, modulo the number of nodes. */
   #next: number
   #failures = 0
   /** How often a node has refused the call because its predecessor had not run. */
@@ -114,8 +118,9 @@ class Call {
   #mayHaveRun = false
   /** A watch has had an answer. */
   #hasBegun = false
-  /** The most telling failure so far. */
+  /** The most informative failure so far (`saysMore`). It is reported if the request times out. */
   #reason: HalleyError | undefined
+  /** Sends the next attempt: a hedge or a retry. */
   #timer: ReturnType<typeof setTimeout> | undefined
   #deadline: ReturnType<typeof setTimeout> | undefined
 
@@ -142,7 +147,10 @@ class Call {
     return this.#outcome.promise
   }
 
-  /** Sets the deadline. That of a call moves while the calls in front of it keep running. */
+  /**
+   * Sets the deadline. For a call in a queue, the time starts again whenever a call in front of it
+   * has run.
+   */
   #expireIn(ms: number): void {
     const expire = () => {
       const leftMs =
@@ -184,8 +192,8 @@ class Call {
   }
 
   /**
-   * A watch and a wait for a later reply have no timeout here. They belong to one connection, and
-   * are never hedged.
+   * Whether a slow attempt is joined by one at the next node. Watches and requests with `wait` are
+   * never hedged: they are slow by nature, and their `timeoutMs` is Infinity.
    */
   get #isHedged(): boolean {
     return (
@@ -200,6 +208,7 @@ class Call {
     this.#fail(this.#mayHaveArrived && mayAct(this.#http, this.#terms) ? inDoubt(error) : error)
   }
 
+  /** Whether an attempt may have run, or is in flight on an open connection. */
   get #mayHaveArrived(): boolean {
     return (
       this.#mayHaveRun ||
@@ -220,6 +229,10 @@ class Call {
     return this.#mayHaveRun || this.#attempts.size > 0
   }
 
+  /**
+   * Sends an attempt to the next node that has none in flight. A call that is not first in its
+   * queue follows its predecessor instead.
+   */
   #send(): void {
     const previous = this.#terms.turn?.previous
     if (previous !== undefined) return this.#follow(previous)
@@ -233,19 +246,25 @@ class Call {
     if (this.#isHedged) this.#sendIn(HEDGE_MS)
   }
 
+  /**
+   * Sends one attempt to the node with the index `at`.
+   * @param after for a pipelined attempt, the header that names the predecessor
+   */
   #attempt(at: number, after: HttpRequest['headers'] = {}): void {
     const { connections } = this.#nodes
     const { idempotencyKey, onPart, turn } = this.#terms
     this.#startMs ??= steadyMs()
     const sinceMs = Math.floor(steadyMs() - this.#startMs) + 1
     const elapsedMs = this.#isInDoubt ? sinceMs : 0
-    // No call may follow a retry or a hedge, because all pipelined calls would fail with it.
-    // `leads`: the next call may follow this attempt.
+    // `leads`: the next call may follow this attempt. It may not follow a retry or a hedge of the
+    // first call in the queue (`isAlone`), because all pipelined calls would fail with that
+    // attempt.
     const isAlone = this.#isAtFront && this.#failures + this.#attempts.size > 0
     const leads = turn !== undefined && (turn.waits || !isAlone)
-    // `Halley-Elapsed: 0` tells the node that this is the first attempt. The node then keeps no
-    // receipt if the call changes nothing, and no other call could follow it. So an attempt that
-    // others will follow is not marked as the first.
+    // `Halley-Elapsed: 0` tells the node that this is the first attempt. If the call changes
+    // nothing, the node then keeps no receipt (its record of the answer), and a pipelined call
+    // needs the receipt of its predecessor. So an attempt that others will follow is not marked as
+    // the first.
     const isFirst = elapsedMs === 0 && !(leads && (turn.waits || turn.next !== undefined))
     const elapsed = (isFirst || elapsedMs > 0) && { 'halley-elapsed': String(elapsedMs) }
     const id = idempotencyKey && { 'idempotency-key': idempotencyKey, ...elapsed }
@@ -260,8 +279,8 @@ class Call {
       if (turn !== undefined && turn.lead === lead) turn.lead = undefined
       this.#ended(at, outcome, idempotencyKey !== undefined && isFirst, 'halley-after' in after)
     }
-    // The answers of a watch. If its node has no leader, the watch ends there, so that it can
-    // continue at another node.
+    // Gets each answer of a watch. If the node has no Raft leader, the attempt ends, so that the
+    // watch can continue at another node.
     const watched = (reply: Reply) => {
       this.#hasBegun = true
       onPart?.(reply)
@@ -269,7 +288,8 @@ class Call {
       ended(reply)
       attempt.abort()
     }
-    // A method that will reply later has run, so the next calls need not wait for its reply.
+    // Called when the node reports that the method has run and will reply later. The next calls
+    // need not wait for that reply.
     const waiting = () => {
       turn?.queue.ran(turn)
       turn?.queue.leave(turn)
@@ -332,9 +352,10 @@ class Call {
         effectOf(error) === 'unknown' || (this.#mayHaveArrived && !isVerdict(outcome))
       if (isUnsettled && mayAct(this.#http, this.#terms)) return this.#fail(inDoubt(error))
     }
-    // Nodes keep no receipt for a first attempt of a call or a get that changes nothing. Another
-    // attempt may then have changed something, and its result would reach nobody. So the request is
-    // sent again as a retry, whose answer counts.
+    // Nodes keep no receipt for a first attempt of a call or a get that changes nothing. So if the
+    // first attempt is answered while a hedge is in doubt, the hedge may run too, change something,
+    // and have its result reach nobody. The request is therefore sent again as a retry, whose
+    // answer counts.
     if (isFirst && (isForClass(this.#http) || this.#http.method === 'GET') && this.#isInDoubt) {
       this.#mayHaveRun = true
       this.#next = at
@@ -346,6 +367,10 @@ class Call {
     this.#outcome.resolve(outcome)
   }
 
+  /**
+   * Records that the attempt at node `at` has failed, and schedules the next one. A watch that has
+   * had an answer fails instead, because watch.ts resumes it from its last state.
+   */
   #retry(at: number, error: HalleyError): void {
     const nodes = this.#nodes
     const count = nodes.connections.length
@@ -389,6 +414,7 @@ class Call {
     this.#fail(new HalleyError(code, message, { ...reason.details, outcome: 'unknown' }))
   }
 
+  /** Clears the timers, and aborts the attempts in flight. */
   #stop(): void {
     clearTimeout(this.#timer)
     clearTimeout(this.#deadline)
@@ -416,8 +442,8 @@ function isAboutCluster(error: HalleyError): boolean {
 }
 
 /**
- * The error in an answer, unless a method threw it: that is a result like any other, whatever its
- * code.
+ * The error in an answer, if it is the node's. An error that a method has thrown is a result like
+ * any other, whatever its code, so this returns undefined for it.
  */
 function ownError(reply: Reply): HalleyError | undefined {
   const error = reply.status >= 400 ? errorOf(reply) : undefined

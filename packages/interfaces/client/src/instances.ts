@@ -3,8 +3,8 @@
 // user signs. `client.queries(…)` does the same for query functions, with the key `CLASS/`.
 //
 // A call's `timeoutMs` begins when the previous call has run, and a call that waits for a deferred
-// reply delays no other. The retry of a read with a large response runs again, and may see the
-// effects of later calls.
+// reply delays no other. If a call only reads and has a large response, its retry runs the method
+// again, and may see the effects of later calls.
 import { type Remote, type RemoteQueries, remote, type Watched } from '@halley/aso/remote'
 import { markUndefined } from '@halley/class-model/arguments'
 import { Numbering } from '@halley/model/sessions'
@@ -21,13 +21,15 @@ export class Instances {
   readonly #caller: Caller
   readonly #timeoutMs: number
   /**
-   * Classes whose last answer had no revision. Only ordered instances recognize an attempt at any
-   * node, so these are not hedged.
+   * The classes that are known to be always-writable, because their last answer had no `revision`.
+   * Their calls are not hedged (hedging.ts): only ordered instances recognize a second attempt at
+   * any node.
    */
   readonly #alwaysWritable = new Set<string>()
   /**
-   * Classes whose last answer allowed numbered calls (`#session`). Nodes keep the answer to such a
-   * call only until the client has received it.
+   * The classes whose last answer had the header `Halley-Sessions`, so that their calls may be
+   * numbered (packages/dht/model/src/requests/sessions.ts). Nodes keep the answer to a numbered
+   * call only until the client has received it, instead of for minutes.
    */
   readonly #numbered = new Set<string>()
   /**
@@ -135,6 +137,12 @@ type CallRequest = ReturnType<typeof requestOf>
 /** Stands in for the id in the request of a query function. */
 const QUERIES = Symbol()
 
+/**
+ * The parts of a call: its `path`, `query` and `body`, and what a user signs. JSON has no
+ * `undefined`, so such arguments are sent as null, and the query lists their positions: `f(1,
+ * undefined)` has the body `[1, null]` and the query `undefined=1`.
+ * @throws HalleyError if a name, the id or an argument is invalid or too large
+ */
 export function requestOf(
   name: string,
   id: string | typeof QUERIES,
@@ -163,6 +171,7 @@ export function requestOf(
   return { path, query, body, signed: { op: 'get', key, payload } as const }
 }
 
+/** The request that watches a call. It is a GET, so the arguments go into the query. */
 function watchOf({ path, query, body, signed }: CallRequest) {
   return { path: withQuery(path, { args: JSON.stringify(body), ...query }), signed }
 }

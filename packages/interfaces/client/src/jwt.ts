@@ -41,12 +41,18 @@ export const JWTS = Symbol.for('halley.jwts')
 
 const shared = new WeakMap<Exclude<JwtSource, string>, Jwts>()
 
+/**
+ * Calls the application's function `jwt`, and keeps its latest result. A fixed JWT is treated as a
+ * function that always returns it.
+ */
 export class Jwts {
   /** The result of the last call of the function that has returned. */
   latest: Login = { identity: undefined }
+  /** The application has given a function, not a fixed JWT. */
   readonly isRenewable: boolean
   readonly #source: Exclude<JwtSource, string>
   readonly #listeners = new Set<() => void>()
+  /** The calls of the function are numbered. `latest` comes from the call `#latestCall`. */
   #calls = 0
   #latestCall = 0
   #poll: ReturnType<typeof setInterval> | undefined
@@ -67,7 +73,10 @@ export class Jwts {
   }
 
   /**
-   * Calls the function at once, so that a request is made by whoever is signed in at that moment.
+   * The JWT for a request. The function is called at once, so that the request is made by the user
+   * who is signed in at that moment.
+   * @param refresh a node has found the last JWT expired
+   * @param ms how long to wait for the function
    */
   get(refresh: boolean, ms: number, signal?: AbortSignal): Promise<string | undefined> {
     return inTime(this.#call(refresh), ms, signal)
@@ -131,7 +140,7 @@ function subjectOf(jwt: string | undefined): string | undefined {
 
 /**
  * The JWT's claims without those that change at each renewal. They stay text, because parsing would
- * round large ids.
+ * round large ids. Without a JWT, the text is empty.
  */
 export function identityOf(jwt: string | undefined): string {
   if (jwt === undefined) return ''

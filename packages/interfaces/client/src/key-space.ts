@@ -50,6 +50,7 @@ import { fromJson, toJson, type Value } from './values.ts'
  */
 const ORDERED_MARK = '\u0001'
 
+/** `isOrdered`: the methods are for ordered objects, not for always-writable ones. */
 interface KeySpaceInit extends CallerInit {
   readonly isOrdered: boolean
 }
@@ -262,6 +263,7 @@ export class KeySpace {
       handTo,
       ...claims
     } = rest
+    // Whether the request is made in the name of the object's owner, whose key has to sign it.
     const isOwners =
       owned || adopt || handTo !== undefined || (ownerKey !== undefined && code !== undefined)
     const owners = {
@@ -278,6 +280,7 @@ export class KeySpace {
     }[over ?? 'put'] as [HttpRequest['method'], string]
     if (typeof code === 'string') checkCode(code)
     const value = given === undefined ? undefined : toJson(given, 'the value')
+    // The conditions of the write. They go into the headers, and the signature covers them too.
     const bound = { context, pin, update, ifMatch, ifNoneMatch: ifAbsent ? '*' : ifNoneMatch }
     const terms = this.#termsOf(over === 'rehearse' ? { ...options, repeatable: true } : options)
     const signed = this.#marked({ op: 'put', key, value, code, signature, over, ...bound })
@@ -301,6 +304,10 @@ export class KeySpace {
     return { isRepeatable, idempotencyKey, timeoutMs: this.#timeoutMs, signal }
   }
 
+  /**
+   * The path of an object, with its query.
+   * @param rest what follows the key, such as `/watch`
+   */
   #pathOf(
     key: string,
     { payload, ...query }: Readonly<Record<string, unknown>> = {},
@@ -315,6 +322,7 @@ export class KeySpace {
     return this.#idPrefix + (this.#calls++).toString(36)
   }
 
+  /** Asks which versions an object has, which handlers they have, and what its N, R and W are. */
   async #inspect(
     key: string,
     signal: AbortSignal | undefined,
@@ -334,11 +342,13 @@ export class KeySpace {
     throw invalidAnswer('it does not describe the versions of an object')
   }
 
+  /** Puts ORDERED_MARK in front of the signed key, if the object is ordered. */
   #marked(signed: Signed): Signed {
     return this.#isOrdered ? { ...signed, key: ORDERED_MARK + signed.key } : signed
   }
 }
 
+/** Decodes the answer to a write. */
 function resultOf(reply: Reply): WriteResult {
   const { value, ...written } = reply.body
   if (!Array.isArray(written.versions))
@@ -347,9 +357,12 @@ function resultOf(reply: Reply): WriteResult {
   return { ...(written as unknown as WriteResult), ...answered, context: contextOf(reply) }
 }
 
-/** Decodes the state in an answer. */
+/**
+ * Decodes the answer to a get, or a state of a watch. `siblings` are the answers of concurrent
+ * versions. If they conflict, reading the result's `value` throws CONFLICT.
+ */
 function stateOf<T>(body: Reply['body'], context: string): GetResult<T> {
-  // Only the client puts an `error` into a state.
+  // The client sets `error` and `isConflict` itself, so those of the answer are not copied.
   const {
     siblings,
     value,
@@ -396,6 +409,7 @@ function headersOf({ context, pin, update, ifMatch, ifNoneMatch }: Conditions) {
   }
 }
 
+/** Contexts as the entity tags of `If-Match` or `If-None-Match`. */
 function tagsOf(contexts: string | readonly string[]): string {
   if (contexts === '*') return '*'
   const tags = [contexts].flat().map((context) => `"${context}"`)

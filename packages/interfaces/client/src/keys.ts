@@ -2,6 +2,9 @@
 // pages from HTTPS or localhost, and had no Ed25519 before 2025. Without it, as on a phone that
 // opens a development server, a JavaScript library is the fallback. That is slower, and cannot
 // promise constant time.
+//
+// A user's secret is the text `X.D`: the public key and the private key in base64url, which a JSON
+// Web Key (JWK) calls `x` and `d`.
 import { isWeakSignature } from '@halley/model/entries'
 import * as ed25519 from '@noble/ed25519'
 import { sha256, sha512 } from '@noble/hashes/sha2.js'
@@ -38,6 +41,7 @@ export async function createUser(secret?: string): Promise<User> {
 /** In PKCS #8, every Ed25519 key begins with the same 16 bytes (RFC 8410). */
 const PEM = /-----BEGIN PRIVATE KEY-----\s*(MC4CAQAwBQYDK2VwBCIEI[\w+/]{43})\s/
 
+/** The public and the private key of a key file. Undefined if the text is no such file. */
 function pairInPem(text: string): string[] | undefined {
   const [, base64] = PEM.exec(text) ?? []
   if (base64 === undefined) return undefined
@@ -49,7 +53,8 @@ function pairInPem(text: string): string[] | undefined {
 export async function verify(publicKey: Bytes, signature: Bytes, data: Bytes): Promise<boolean> {
   // The rules of RFC 8032.
   const portable = () => ed25519.verify(signature, data, publicKey, { zip215: false })
-  // Runtimes disagree about such a signature, and a stored owned key may have one.
+  // Runtimes disagree about whether a weak signature is valid, and a stored owned key may have one.
+  // The library gives the same verdict everywhere.
   if (isWeakSignature(toBase64Url(signature))) return portable()
   return withFallback(async (subtle) => {
     const key = await subtle.importKey('raw', publicKey, 'Ed25519', false, ['verify'])
@@ -57,7 +62,7 @@ export async function verify(publicKey: Bytes, signature: Bytes, data: Bytes): P
   }, portable)
 }
 
-/** The public and the private key, as a JWK has them. */
+/** Generates a key pair, and returns it as a user's secret. */
 function newSecret(): Promise<string> {
   return withFallback(
     async (subtle) => {
@@ -72,6 +77,7 @@ function newSecret(): Promise<string> {
   )
 }
 
+/** Runs `native` with Web Crypto, or `portable` if the runtime lacks that or its Ed25519. */
 async function withFallback<T>(
   native: (subtle: typeof crypto.subtle) => Promise<T>,
   portable: () => T

@@ -34,8 +34,9 @@ export function checkKey(key: unknown): void {
   checkText(key, 'key', 'KEY_TOO_LARGE')
 }
 
+/** @throws HalleyError with this `code` if the text exceeds the limit of `what` in UTF-8 */
 export function checkText(text: string, what: keyof typeof LIMITS, code: string): void {
-  // No character takes more than three bytes.
+  // A UTF-16 code unit takes at most three bytes, so a short text need not be encoded.
   if (3 * text.length > LIMITS[what]) checkBytes(new TextEncoder().encode(text).length, what, code)
 }
 
@@ -58,8 +59,8 @@ export function checkCode(code: string): void {
 }
 
 /**
- * Prints what a node has found in the code of a put. A node may be hostile, so its text cannot
- * control the terminal.
+ * Prints the warnings that a node has about the code of a put, each once. A node may be hostile, so
+ * control characters, which could control the terminal, become spaces.
  */
 export function warnOfCode(warnings: unknown): void {
   const messages = Array.isArray(warnings) ? warnings.map((warning) => warning?.message) : []

@@ -1,7 +1,7 @@
 // One WebSocket to a node (packages/interfaces/gateway/src/adapters/socket-session.ts), with
 // failure detection: the connection is abandoned if the node stays silent. A slow link does not
 // count as silent, because the node sends long answers in pieces, and reports progress while a long
-// request arrives.
+// request arrives. connection.ts opens the links, and retries the requests of a link that fails.
 import { steadyMs } from '@halley/clock'
 import { ownConnection, type TcpSocket } from './dispatcher.ts'
 import { errorOf, HalleyError } from './errors.ts'
@@ -16,7 +16,7 @@ export interface Reply {
 
 export interface LinkRequestOptions {
   readonly id: number
-  /** Infinity if it waits for a later reply, or watches. */
+  /** When the request times out. Infinity for a watch, and for a request with the option `wait`. */
   readonly endMs: number
   readonly isWatch?: boolean
   /** Called with each answer that is not the last. */
@@ -43,8 +43,8 @@ interface Events<Request> {
 }
 
 /**
- * In milliseconds. With three ticks, `silent` and `pong` add up to less than the 5 s within which a
- * watcher leaves a node that hangs.
+ * In milliseconds. A watcher has to leave a node that hangs within 5 s. That takes `silent`, then
+ * `pong`, and up to three ticks.
  */
 export const TIMEOUTS = {
   /** Interval at which the timeouts below are checked. */
@@ -91,8 +91,8 @@ export class Link<Request extends LinkRequestOptions> {
   /** Requests without an answer, by their ids. */
   readonly sent = new Map<number, Request>()
   /**
-   * How many of the requests in `sent` have a timeout: all but watches and those that wait for a
-   * later reply.
+   * How many of the requests in `sent` have a timeout: all but watches and requests with the option
+   * `wait`.
    */
   load = 0
   /** The ids of the watches in `sent` that have had no answer yet. */
@@ -102,11 +102,13 @@ export class Link<Request extends LinkRequestOptions> {
   #tcp: TcpSocket | undefined
   readonly #node: string
   readonly #events: Events<Request>
+  /** `finish` was called: the link closes when its last request is answered. */
   #isFinishing = false
   #isClosed = false
   #lastReceivedMs = steadyMs()
+  /** When the node was pinged. Undefined if it has sent anything since. */
   #pingedMs: number | undefined
-  /** Pings count down from 0, so that an answer says which one has arrived. */
+  /** The id of the last ping. The ids count down from 0, whereas those of requests count up. */
   #pingId = 1
   #keepAliveMs = steadyMs()
   /** Consecutive checks at which the node was overdue. */
@@ -116,7 +118,10 @@ export class Link<Request extends LinkRequestOptions> {
    * it sends pieces, and so reports progress.
    */
   #pieces: string | undefined
-  /** Characters that were sent since the node was last heard. */
+  /**
+   * Characters that were sent, and may not have arrived yet. A node that reports no progress gets
+   * time to receive them before it counts as silent.
+   */
   #unconfirmed = 0
   /** Why the node ended the connection. */
   #reason: Reply | undefined
@@ -186,7 +191,10 @@ export class Link<Request extends LinkRequestOptions> {
     if (tcp) setTimeout(() => tcp.destroy(), TIMEOUTS.pong).unref()
   }
 
-  /** Abandons a node that is silent: it may be paused, or the network may be cut. */
+  /**
+   * Called at each tick. Pings a node that is silent, and abandons it if no answer comes: it may be
+   * paused, or the network may be cut. Also ends a connection that does not open in time.
+   */
   check(nowMs: number, { connect, silent, pong }: typeof TIMEOUTS): void {
     const uploadMs = this.#pieces === undefined ? this.#unconfirmed / CHARACTERS_PER_MS : 0
     const dueMs = this.isOpen
@@ -221,6 +229,7 @@ export class Link<Request extends LinkRequestOptions> {
     }
   }
 
+  /** Handles one whole message. An error without an id says why the node ends the connection. */
   #take(text: string): void {
     const reply = parseReply(text)
     if (reply === undefined) return this.#giveUp()
@@ -249,6 +258,9 @@ export class Link<Request extends LinkRequestOptions> {
     this.#end()
   }
 
+  /**
+   * Reports the end of the connection, once. A refusal from 401 to 499 is final, except for 429.
+   */
   #end(): void {
     if (this.#isClosed) return
     this.#isClosed = true

@@ -19,6 +19,7 @@ const CODE = {
 } as const
 const KEPT = { n: true, r: true, w: true, ttl: true } as const
 
+/** The names of the options of each method. The constants above are groups that they share. */
 const METHODS = {
   get: {
     ...EXPECTED,
@@ -57,7 +58,10 @@ export function checkOptions(method: keyof typeof METHODS, options: object): voi
   refuseUnknown(method, options, METHODS[method])
 }
 
-/** @throws HalleyError REQUEST_INVALID */
+/**
+ * @param owner the name of the function that was given the options, for the message
+ * @throws HalleyError REQUEST_INVALID if an option is not among the properties of `known`
+ */
 export function refuseUnknown(owner: string, options: object, known: object): void {
   const fault = unknownOption(owner, options, known)
   if (fault !== undefined) throw new HalleyError('REQUEST_INVALID', fault)

@@ -7,8 +7,8 @@ import { invalidAnswer } from './errors.ts'
 type Parent = Record<string, unknown>
 
 /**
- * Changes the JSON in place. Nodes never patch the root, and move a property only to the end of its
- * object.
+ * Changes the JSON in place. It supports only what nodes send: no operation on the root, and `move`
+ * only from a path to itself, which puts that property last in its object.
  * @throws HalleyError ANSWER_INVALID, possibly after some of the operations
  */
 export function applyPatch(json: unknown, patch: unknown): void {
@@ -40,6 +40,7 @@ export function applyPatch(json: unknown, patch: unknown): void {
 
 const ORDINARY = { writable: true, enumerable: true, configurable: true }
 
+/** The own property with this name. @throws HalleyError ANSWER_INVALID if there is none */
 function own(parent: unknown, name: string): unknown {
   check(isParent(parent) && Object.hasOwn(parent, name))
   return parent[name]

@@ -1,13 +1,13 @@
-// The pause after a node has refused a room, a watch or a React hook, before the next attempt. A
-// sign-in or a renewed JWT cuts it short.
+// How long a room, a watch or a React hook pauses after a node has refused it, before it tries
+// again. The backoff depends on the error. A sign-in or a renewed JWT cuts the pause short.
 import { type Failed, recoveryPauseMs } from '@halley/aso/recovery'
 import { sleep } from './connection.ts'
 import { retryAfterMs } from './errors.ts'
 import type { Jwts, Login } from './jwt.ts'
 
 /**
- * How often a pause looks at the latest JWT. This also limits the attempts of a client whose JWT
- * differs each time.
+ * How often a pause checks whether the JWT has changed. So a client whose function `jwt` returns a
+ * different JWT each time makes at most one attempt in this interval.
  */
 const CHECK_MS = 250
 
@@ -16,7 +16,7 @@ export interface Refused {
   /** Attempts in a row that have failed before this one. */
   readonly failures: number
   readonly jwts: Jwts | undefined
-  /** What the attempt was made with. Default: the latest. */
+  /** The JWT and the user that the refused attempt was made with. Default: the latest. */
   readonly login?: Login | undefined
 }
 

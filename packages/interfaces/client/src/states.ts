@@ -1,9 +1,12 @@
 // The async iterator of a watch. It buffers one state: if the consumer is slow, only the latest
-// state is kept.
+// state is kept. The producer, such as watch.ts, calls `show` and `end`. The consumer is the
+// application's `for await` loop.
 
 export class States<T> implements AsyncGenerator<T, void, void> {
   readonly #onReturn: () => void
+  /** The state that the consumer has not taken yet, if any. */
   #last: { readonly state: T } | undefined
+  /** Undefined until the watch has ended. It has an `error` if the loop is to throw. */
   #end: { readonly error?: unknown } | undefined
   /** The calls of `next` that wait for a state or the end. */
   readonly #waiting: (() => void)[] = []

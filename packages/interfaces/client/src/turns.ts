@@ -12,8 +12,8 @@ import { steadyMs } from '@halley/clock'
 import type { HalleyError } from './errors.ts'
 
 /**
- * Calls of a queue that are in flight at once, besides those that wait for a later reply. If the
- * first one is refused, all are.
+ * How many calls of a queue may be in flight at once, besides those with the option `wait`. If the
+ * first one is refused, all of them are, and have to be sent again.
  */
 const PIPELINED = 64
 
@@ -24,13 +24,14 @@ export interface Lead {
   readonly idempotencyKey: string
 }
 
+/** The calls on one instance that have neither run nor failed yet, as a doubly linked list. */
 export class Queue {
   /**
    * When a call of the queue last ran. A call does not time out while those in front of it keep
    * running.
    */
   progressMs = Number.NEGATIVE_INFINITY
-  /** Why calls of the queue have failed since then. */
+  /** Why attempts have failed since `progressMs`. A call that times out unsent reports this. */
   failure: HalleyError | undefined
   #first: Turn | undefined
   #last: Turn | undefined
@@ -62,6 +63,7 @@ export class Queue {
     this.failure = undefined
   }
 
+  /** Removes a call from the queue. Does nothing if it has left already. */
   leave(turn: Turn): void {
     const { previous, next } = turn
     if (previous === undefined && this.#first !== turn) return
@@ -87,14 +89,16 @@ export class Queue {
 }
 
 /**
- * A call's place in its queue. It is unrelated to a node's turns, and keeps its name because the
- * client's published types show it.
+ * A call's place in its queue. It is unrelated to what a node calls a turn, and keeps its name
+ * because the client's published types show it.
  */
 export interface Turn {
   readonly queue: Queue
+  /** The call has the option `wait`, so it may be answered long after it has run. */
   readonly waits: boolean
   previous: Turn | undefined
   next?: Turn | undefined
+  /** The call's attempt in flight, if the next call may follow that attempt. */
   lead?: Lead | undefined
   /** Sends the call if it may be sent now. Absent while the call is being prepared. */
   proceed?: (() => void) | undefined

@@ -7,7 +7,7 @@ import { HalleyError } from './errors.ts'
 import type { GetResult, SetOptions, Updated, UpdateOptions, WriteResult } from './types.ts'
 import { toJson } from './values.ts'
 
-/** What the client needs of an inspection. */
+/** What the client needs of the answer to `GET /v1/objects/KEY/inspect`. */
 export interface Inspected {
   readonly versions: readonly { readonly handlers: readonly string[] }[]
   /** Absent if there is no object. */
@@ -35,8 +35,8 @@ export async function update<T>(
     const read = await object.get()
     const { found, context, siblings = [] } = read
     const before = (siblings.at(-1) ?? read).value
-    // The result that needs no write, if there is one. It is serialized first, because `change` may
-    // mutate its argument.
+    // If `change` returns a value with this JSON, nothing has to be written. Undefined if a write
+    // is needed in any case. It is serialized now, because `change` may mutate its argument.
     const unchanged = found && siblings.length === 0 && isValueOnly ? textOf(before) : undefined
     const value = await applyChange(change, before, read)
     if (textOf(value) === unchanged) return updated(value, read)
@@ -63,9 +63,10 @@ function updated<T>(value: T, { context, revision }: GetResult<T> | WriteResult)
 }
 
 /**
- * Runs `change`. Its result replaces all versions, so it must have read conflicting siblings.
- * Getters detect that; the number of its parameters cannot, because a default value hides the
- * parameters after it.
+ * Runs `change`. Its result replaces all versions, so if they conflict, it must have read its
+ * second argument, the siblings. Getters on the list detect that. `change.length` cannot, because
+ * it does not count a parameter with a default value, nor those after it.
+ * @throws HalleyError CONFLICT if it has not read them; VALUE_INVALID if it returns nothing
  */
 async function applyChange<T>(
   change: (value: T | undefined, siblings: readonly T[]) => T | Promise<T>,
@@ -80,7 +81,7 @@ async function applyChange<T>(
         isRead = true
         return value
       },
-      // For `sort`, for example.
+      // The list stays writable, so that `change` can sort it, for example.
       set: (other) => Object.defineProperty(siblings, at, { value: other, writable: true })
     })
   const value = await change(before, siblings)
@@ -98,8 +99,8 @@ async function applyChange<T>(
 }
 
 /**
- * Completes N, R and W from the object, because a node would fill in missing ones from its own
- * defaults.
+ * If the options give only some of N, R and W, takes the others from the stored object. A node
+ * would fill them in from its own defaults.
  */
 async function quorumFor<T>(
   object: KeyOperations<T>,
@@ -116,6 +117,7 @@ function textOf(value: unknown): string {
   return JSON.stringify(toJson(value, 'the value'))
 }
 
+/** Whether the request has failed with this code, and has certainly not taken effect. */
 function hasCode(error: unknown, code: string): boolean {
   return error instanceof HalleyError && error.code === code && error.details.outcome === undefined
 }

@@ -52,6 +52,7 @@ export interface Signer {
   sign(data: Uint8Array<ArrayBuffer>): Promise<Uint8Array>
 }
 
+/** The signer of each user that `createUser` (keys.ts) has made. */
 export const signers = new WeakMap<User, Signer>()
 
 function signerOf(user: User): Signer {

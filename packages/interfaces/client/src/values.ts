@@ -19,8 +19,9 @@ export type Value =
   | { readonly [name: string]: Value }
 
 /**
+ * Checks a value, and converts it to the JSON form of the HTTP API.
  * @param place names the value in an error message
- * @param limit that the value must not exceed
+ * @param limit which of the size limits in limits.ts applies
  * @throws HalleyError VALUE_INVALID if something in it cannot be stored, such as a RegExp;
  *   VALUE_TOO_LARGE
  */
@@ -116,6 +117,7 @@ function storablePart(part: unknown, step: Path[number], path: Path, take: Take)
   return copy
 }
 
+/** A path as text, such as `the value.cards[3].due`. */
 function placeOf([name, ...steps]: Path): string {
   const written = steps.map((step) => {
     if (typeof step === 'object') return `.${step.of}()[${step.at}]`
@@ -157,8 +159,8 @@ export function fromJson(json: unknown): Value {
 }
 
 /**
- * Other programs may have written the signed entries of owned keys, and those have to stay
- * readable.
+ * Reads JSON without the strict checks of a node. Other programs may have written the signed
+ * entries of owned keys, and those have to stay readable.
  */
 const LENIENT: JsonReader = {
   isStrict: false,
@@ -203,7 +205,7 @@ function fromBase64(text: string): Uint8Array<ArrayBuffer> {
   return bytes
 }
 
-/** Shortens the path into a cycle, which repeats its steps, to one round. */
+/** Shortens a path that runs around a cycle: `v.a.b.a.b.a.b.a.b` becomes `v.a.b…`. */
 function withoutRounds(path: string): string {
   return path.slice(0, 200).replace(/((?:[.[][^.[]*)+?)\1{3}.*/s, '$1…')
 }

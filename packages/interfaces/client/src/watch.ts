@@ -4,6 +4,9 @@
 // Each round of the loop is one request, for one user. The round ends when the node fails or sends
 // nonsense, when the signature or the JWT is too old, or when the user changes. The next round
 // resumes from the last state, unless that was another user's.
+//
+// `Caller.watch` (caller.ts) creates the watches. The "consumer" is the application's loop over
+// `states`. To "show" an error is to yield it as the field `error` of a state, instead of throwing.
 
 import { recoveryOf } from '@halley/aso/recovery'
 import { extended } from '@halley/model/conflict'
@@ -23,6 +26,7 @@ const SIGNED_MS = 240_000
 
 type WatchRequest = Pick<HttpRequest, 'path' | 'headers'> & { readonly signed: Signed }
 
+/** What is watched: an object, a method, a query function or an owned key. */
 export interface Watched<State> {
   /** Builds the request; if it throws, the watch ends. */
   request(): WatchRequest
@@ -43,7 +47,10 @@ export interface Watcher {
   readonly jwts: Jwts | undefined
   readonly timeoutMs: number
   readonly closed: AbortSignal | undefined
-  /** How often a watch of this client has got the answer that it was waiting for. */
+  /**
+   * Shared by the watches of one `Caller`. `begun` counts their first answers, so a watch can tell
+   * an outage from a queue of other watches that is moving.
+   */
   readonly progress: { begun: number }
 }
 
@@ -52,6 +59,7 @@ export class Watch<State extends { readonly error?: HalleyError }> {
   readonly #watched: Watched<State>
   readonly #client: Watcher
   #isStopped = false
+  /** Aborts the current request, or the pause that follows it. */
   #round = new AbortController()
   /** The last state, its JSON, and the tag by which a node recognizes it. */
   #last:
@@ -70,10 +78,11 @@ export class Watch<State extends { readonly error?: HalleyError }> {
   /** The consumer has seen an error since the last state. */
   #isInterrupted = false
   /**
-   * The method has thrown after it read other instances, so the last state is no longer shown with
-   * errors.
+   * Errors are shown without the last state. This is set when the method throws after it has read
+   * other instances (the error's detail `reads`), and holds until the next state.
    */
   #isWithdrawn = false
+  /** The timer of `#awaitAnswer`. It is set while the watch waits for an answer. */
   #silence: ReturnType<typeof setTimeout> | undefined
   /** Why a node has had no room for the watch since its last answer. */
   #busy: HalleyError | undefined
@@ -120,6 +129,7 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     }
   }
 
+  /** Runs one round: sends the request, and passes its answers to `#take` until it ends. */
   async #ask({ path, headers, signed }: WatchRequest): Promise<void> {
     const { jwts, isSigned, ask } = this.#client
     const round = this.#round
@@ -150,7 +160,10 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     )
   }
 
-  /** Reports a round that gets no answer, unless it only waits behind other watches that do. */
+  /**
+   * Shows an error if no answer comes within the client's timeout. The wait is extended while other
+   * watches get their first answers, because this one is then only queued behind them.
+   */
   #awaitAnswer(): void {
     const { progress, timeoutMs } = this.#client
     const { begun } = progress
@@ -163,7 +176,9 @@ export class Watch<State extends { readonly error?: HalleyError }> {
   }
 
   /**
-   * @throws HalleyError JWT_UNAVAILABLE, or what the function has thrown at the start of the watch
+   * The JWT for the next round. Undefined while nobody is signed in.
+   * @throws what the application's function `jwt` has thrown, at the start of the watch; later
+   *   HalleyError JWT_UNAVAILABLE
    */
   async #jwtOf(jwts: Jwts): Promise<string | undefined> {
     try {
@@ -234,6 +249,7 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     return undefined
   }
 
+  /** Handles one answer of the node: an error, a state, or 304 if the state is unchanged. */
   #take(reply: Reply): void {
     if (this.#silence !== undefined) this.#client.progress.begun++
     clearTimeout(this.#silence)
@@ -258,6 +274,7 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     this.states.show(this.#last.state)
   }
 
+  /** Decodes the state in an answer, which has a whole value or a patch of the last one. */
   #stateIn({ headers, body: { patch, ...rest } }: Reply) {
     const json = patch === undefined ? rest.value : this.#last?.json
     if (patch !== undefined) applyPatch(json, patch)

@@ -1,4 +1,5 @@
-// Signs, verifies, encrypts and decrypts the entries of owned keys.
+// Signs, verifies, encrypts and decrypts the entries of owned keys, for owned-keys.ts. In this
+// file, a parameter `key` is the name of an owned key, never a cryptographic key.
 import { type SignedEntry, signedText } from '@halley/model/entries'
 import { HalleyError } from '../errors.ts'
 import { verify } from '../keys.ts'
@@ -28,7 +29,7 @@ export async function sign(user: User, key: string, entry: UnsignedEntry): Promi
  * answer before.
  */
 export class Signatures {
-  /** By their signatures. */
+  /** The entries that were found valid, by their signatures. */
   readonly #valid = new Map<string, { readonly key: string; readonly entry: UnsignedEntry }>()
   #characters = 0
 

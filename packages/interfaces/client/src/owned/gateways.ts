@@ -1,11 +1,12 @@
-// Reads an owned key through several gateways. A signature cannot show that a gateway withholds a
-// later entry, but another gateway can. Each answer is verified by itself, and only then merged
-// with the others, so a dishonest gateway cannot spoil those of honest ones.
+// Reads an owned key through several gateways (the nodes that the client talks to), for the option
+// `gateways` of owned-keys.ts. A signature cannot show that a gateway withholds a later entry, but
+// another gateway can. Each answer is verified by itself, and only then merged with the others, so
+// a dishonest gateway cannot spoil those of honest ones.
 //
-// An owned key holds signed entries, one of which has the owner's rules. These give each author a
-// standing: a member is the owner or a listed writer, and a guest's entry counts if the owner's
-// validator accepts it. `history.validator` is the number (`seq`) of the rules that last changed
-// the validator.
+// An owned key holds signed entries, one of which has the owner's rules. The rules give the author
+// of each entry a role, its "standing". A `member` is the owner or a listed writer. A `guest` may
+// write what the owner's validator accepts. A `stranger` may not write. `history.validator` is the
+// number (`seq`) of the rules that last changed the validator.
 import {
   latestEntries,
   rulesOf,
@@ -142,8 +143,10 @@ function merged(
 function union(key: string, answers: readonly Verified[], forgeries: number): Verified {
   const rules = rulesOf(answers.flatMap(({ entries }) => entries))
   const permitted = answers.flatMap((answer) => {
-    // Only homes run the validator. A guest's entry that they accepted under an earlier validator,
-    // or while its author was a writer, may be gone by now.
+    // A guest's entry counts only if its answer had the latest validator, and showed the author as
+    // a guest too. The client cannot run the validator: only the key's homes (the nodes that store
+    // it) do. An entry that they accepted under an earlier validator, or while its author was a
+    // writer, may have been removed by now.
     const rulesSeq = answer.entries.find(({ kind }) => kind === 'rules')?.seq ?? 0
     const hasValidator = rulesSeq >= (rules.history?.validator ?? 0)
     return answer.entries.filter((entry) => {

@@ -4,7 +4,8 @@
 // with a name, and holds one entry; the owner's rules have the slot `rules`.
 //
 // An entry may also vanish for a good reason: new rules may have removed it. Their history
-// (rules.ts) tells whether that can be so.
+// (rules.ts) tells whether that can be so. An author is a member (the owner or a listed writer), or
+// a guest, whose entries the owner's validator has to accept. owned-keys.ts calls this file.
 import {
   ownerOf,
   rulesOf,
@@ -23,12 +24,13 @@ export interface Memory {
 }
 
 /**
- * The sequence number of each slot. It is negative if a validator may have removed the entry: it
- * may be absent, but not older.
+ * The highest sequence number that the client has seen in each slot of one key. A negative number
+ * means that a change of the rules may have removed the entry: with -7, an answer may lack the
+ * entry, but may not have one below 7.
  */
 export type Seen = ReadonlyMap<string, number>
 
-/** Without a memory of its own, a client remembers this many keys. */
+/** Without the option `memory`, a client remembers this many keys. */
 const KEYS = 10_000
 
 /**
@@ -45,6 +47,7 @@ interface Store {
   set(key: string, seen: Seen): void
 }
 
+/** What this client has seen of each owned key. It is not the history in a key's rules. */
 export class History {
   readonly #store: Store
 
@@ -56,14 +59,19 @@ export class History {
     return this.#store.get(key)
   }
 
-  /** @param entries verified, and one for each slot */
+  /**
+   * Records a whole answer. Slots that the answer lacks stay recorded, if the rules still permit
+   * their entries.
+   * @param entries verified, and one for each slot
+   */
   add(key: string, entries: readonly SignedEntry[]): void {
     const [before, seen] = [this.of(key), seenIn(entries)]
     // Answers arrive in any order. One with earlier rules is ignored, because what it shows may be
     // revoked by now.
     if ((seen.get('rules') ?? 0) < (before.get('rules') ?? 0)) return
     const gaps = gapsIn(key, entries, before, seen)
-    // The entries that have been missing longest come last, so that a gateway cannot push them out.
+    // Only the last MISSING_GUESTS are kept. These have been missing longest, so a gateway cannot
+    // push them out with new ones.
     const guests = gaps.filter(({ standing }) => standing === 'guest').slice(-MISSING_GUESTS)
     const members = gaps.filter(({ standing }) => standing === 'member')
     for (const { slot, seq, isRequired } of [...members, ...guests])
@@ -110,6 +118,10 @@ export interface Gap extends Pick<SignedEntry, 'author' | 'name' | 'seq'> {
   readonly isOlder: boolean
 }
 
+/**
+ * The entries in `seen` that an answer lacks, or has in an older version.
+ * @param shown the slots and sequence numbers of `entries`
+ */
 function gapsIn(key: string, entries: readonly SignedEntry[], seen: Seen, shown: Seen): Gap[] {
   const lacking = [...seen].filter(([slot, seq]) => (shown.get(slot) ?? 0) < Math.abs(seq))
   if (lacking.length === 0) return []
@@ -143,6 +155,7 @@ function seenIn(entries: readonly SignedEntry[]): Map<string, number> {
   return new Map(entries.map((entry) => [slotOf(entry), entry.seq]))
 }
 
+/** A store in memory, for the KEYS keys that were changed last. */
 function transientStore(): Store {
   const items = new Map<string, Seen>()
   return {
@@ -155,6 +168,7 @@ function transientStore(): Store {
   }
 }
 
+/** A store in the application's `memory`, with one JSON object for each key. */
 function storeIn(memory: Memory): Store {
   // The text that was last read or written, parsed. A write needs it several times.
   let last = { text: '{}', seen: NOTHING }

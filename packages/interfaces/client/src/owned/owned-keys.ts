@@ -5,8 +5,8 @@
 // the highest wins. One entry holds the owner's rules, which say who may write: members (the owner
 // and the listed writers), and guests if a validator accepts their entries. An entry's slot is
 // `AUTHOR/NAME`, where the key's value has the empty name, or `rules`. `Seen` has the highest `seq`
-// that this client has seen in each slot. It is negative if a validator may have removed the entry
-// since.
+// that this client has seen in each slot. It is negative if a change of the rules may have removed
+// the entry since (memory.ts). A key's homes are the nodes that store it.
 //
 //   an answer ──► form, signatures, rules ──► not behind what was seen? ──► decrypt ──► the result
 //                      └──► SIGNATURE_INVALID      └──► read every home, once
@@ -147,11 +147,12 @@ type Content = Pick<SignedEntry, 'kind' | 'body'> & { readonly seq?: number }
 /** What decides an entry's slot. */
 type Place = Pick<SignedEntry, 'author' | 'name' | 'kind'>
 
+/** Makes what a write stores, once its author, its name and its cipher are known. */
 type ContentOf = (place: Pick<SignedEntry, 'author' | 'name'>, cipher?: Cipher) => Promise<Content>
 
 /**
- * A write has to exceed the other writers' sequence numbers, but only up to this one, so that no
- * writer can use up the owner's.
+ * A new value gets a higher `seq` than the values of all other writers. If one of theirs is above
+ * this limit, the write fails instead, so that no writer can use up the owner's numbers.
  */
 const HIGHEST_FOLLOWED = 2 ** 52
 
@@ -245,8 +246,8 @@ export class OwnedKeys {
     for await (const state of states) {
       let failure = state instanceof Error ? state : undefined
       try {
-        // A state may be behind merely because a write of this client has overtaken it. The read
-        // then finds a later one.
+        // A state may be older than what the client has seen, merely because a write of this client
+        // has overtaken it. `#accept` then reads the key again, and finds a later state.
         if (!(state instanceof Error))
           last = await resultOf(
             key,
@@ -341,6 +342,7 @@ export class OwnedKeys {
     this.#history.forget(key)
   }
 
+  /** Runs `write` when the earlier writes of the key have ended. */
   #inTurn(key: string, write: () => Promise<OwnedWrite>): Promise<OwnedWrite> {
     const written = (this.#writes.get(key) ?? Promise.resolve()).then(write, write)
     const forget = () => this.#writes.get(key) === written && this.#writes.delete(key)
@@ -375,8 +377,8 @@ export class OwnedKeys {
     entry: Omit<UnsignedEntry, 'seq'> & Content,
     { signal }: OwnedPutOptions
   ): Promise<number> {
-    // A `seq` above this has all the rights that the rules give the user. The first answer shows
-    // those rules.
+    // The rules may deny the user's rights to entries up to some `seq`, their floor (rules.ts). The
+    // first answer shows those rules, and the second attempt stays above the floor.
     let floor = 0
     for (let isLast = entry.seq !== undefined; ; isLast = true) {
       const seen = this.#history.of(key)
@@ -413,9 +415,9 @@ export class OwnedKeys {
     }
   }
 
-  // A write shows no entries to its caller, so it checks only the rules and the entries that could
-  // hide it. If the rules are new, or one of those entries is behind, the whole answer is checked
-  // like that of a get.
+  // Checks the answer to a write. A write shows no entries to its caller, so only the rules and the
+  // entries that could hide the written one are checked. If the rules are new, or one of those
+  // entries is missing or older than what was seen, the whole answer is checked like that of a get.
   async #acceptWrite(
     key: string,
     entry: Place,
@@ -434,8 +436,8 @@ export class OwnedKeys {
 
   async #read(key: string, options: OwnedGetOptions): Promise<Accepted> {
     const { everyHome, signal } = options
-    // Taken before the request: what the client sees while the request is in flight may be later
-    // than its answer, which is no rollback.
+    // The answer is compared with what was seen before the request. While the request is in flight,
+    // the client may see later entries than the answer has, and that is no rollback.
     const seen = this.#history.of(key)
     const needed = this.#needed(options)
     const read = async (source: EntrySource, signal: AbortSignal | undefined) =>
@@ -455,6 +457,7 @@ export class OwnedKeys {
       yield error ?? (await this.#verify(key, value).catch((thrown: Error) => thrown))
   }
 
+  /** How many gateways have to answer. @throws HalleyError REQUEST_INVALID */
   #needed({ gateways = 1 }: OwnedWatchOptions): number {
     const known = this.#gateways.length
     if (Number.isInteger(gateways) && gateways >= 1 && gateways <= known) return gateways
@@ -462,9 +465,10 @@ export class OwnedKeys {
     throw new HalleyError('REQUEST_INVALID', message)
   }
 
-  // Checks an answer against what the client has seen before (memory.ts). A missing entry of a
-  // member fails the get, but one of a guest does not: anybody can be a guest, also a gateway that
-  // shows an entry which no home has.
+  // Checks an answer against what the client has seen before (memory.ts). If entries are missing,
+  // the key is read again from every home. A member's entry that is still missing fails the get,
+  // but a guest's does not: anybody can be a guest, so a gateway could show an entry that no home
+  // has, and thereby fail all later gets.
   async #accept(
     key: string,
     verified: Verified,
@@ -530,6 +534,7 @@ async function prepare(
   return 'secret' in options ? Cipher.of(options.secret as string) : undefined
 }
 
+/** Whether the entry is a writer's value of the key, as opposed to a named entry or the rules. */
 function isValue({ name, kind }: Place): boolean {
   return name === '' && kind !== 'rules'
 }
@@ -552,6 +557,10 @@ function rivalsIn(seen: Seen, entry: Place): Seen {
   return new Map(Array.from(slots, (slot) => [slot, seen.get(slot) ?? 0]))
 }
 
+/**
+ * The `seq` for a new entry: the time, or more if that is needed to exceed the competing entries
+ * that the client has seen.
+ */
 function nextSeq(entry: Place, seen: Seen): number {
   let next = Math.floor(wallMs())
   for (const [slot, seq] of rivalsIn(seen, entry)) {

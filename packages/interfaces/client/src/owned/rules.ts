@@ -1,7 +1,7 @@
-// Builds the rules of an owned key, as its owner signs them. The rules say who may write entries:
-// the listed writers, and guests if a validator accepts their entries, but no banned user. They are
-// stored as an entry themselves. Each entry has a sequence number (`seq`), which is normally its
-// author's clock in milliseconds.
+// Builds the rules of an owned key, as its owner signs them in `share` (owned-keys.ts). The rules
+// say who may write entries: the listed writers, and guests if a validator accepts their entries,
+// but no banned user. They are stored as an entry themselves. Each entry has a sequence number
+// (`seq`), which is normally its author's clock in milliseconds.
 //
 // This file adds two things to the rules that the owner asks for:
 //
@@ -65,7 +65,7 @@ export function changedRules(entries: readonly SignedEntry[], changes: RuleChang
       'REQUEST_INVALID',
       'share changes `writers` or `banned`, which are lists of user ids, `validator`, which is source code, or `guestBytes`, a whole number. What it does not name stays; to clear a setting, pass null, as in { writers: null, validator: null }'
     )
-  // The limit is stored in the validator, so a later validator would not find it.
+  // `guestBytes` is stored as a part of the validator, so without a validator it would be lost.
   if (rules.guestBytes !== undefined && rules.validator === undefined && changes.validator !== null)
     throw new HalleyError(
       'REQUEST_INVALID',
@@ -120,8 +120,9 @@ export function nextRules(
       seq,
       entries
     )
-    // A reader may miss these rules, and would then take the removed entries for a rollback.
-    // Marking the validator as changed explains them.
+    // The next rules of the series may drop these bans. A reader that never sees them would take
+    // the removed entries for a rollback (memory.ts). So the validator is recorded as changed,
+    // after which any guest's entry may be missing.
     const rules = { ...rest, history: { ...history, validator: seq } }
     if (excessOf(rules) <= 0) return { rules, isComplete: !users.slice(0, -count).some(needsBan) }
     count -= Math.ceil(excessOf(rules) / BAN_BYTES)
@@ -150,6 +151,7 @@ function withHistory(
 ): SignedRules {
   const { history = {}, ...before } = rulesOf(entries)
   const datedAhead = entries.filter((entry) => entry.seq > seq && entry.seq <= seq + AHEAD_MS)
+  // The new floor of a user, or of all guests: `seq`, raised to cover entries that are dated ahead.
   const floorOf = (user?: string, earlier = 0): number => {
     const ended = datedAhead.filter((entry) => user === undefined || entry.author === user)
     return Math.max(seq, earlier, ...ended.map((entry) => entry.seq))
@@ -179,7 +181,7 @@ function withHistory(
   }
 }
 
-/** A sequence number above this one has all the rights that the rules give the user. */
+/** The highest floor that applies to the user. An entry above it has all the user's rights. */
 export function highestFloor({ history }: SignedRules, user: string): number {
   return Math.max(history?.writers?.[user] ?? 0, history?.banned?.[user] ?? 0, history?.guests ?? 0)
 }

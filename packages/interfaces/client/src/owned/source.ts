@@ -1,5 +1,5 @@
 // Where the entries of owned keys come from: a gateway, or a node in the same program (`node.owned`
-// of the library).
+// of the library). owned-keys.ts reads and writes through this interface, and verifies the answers.
 import type { SignedEntry } from '@halley/model/entries'
 import { Caller } from '../caller.ts'
 import type { HttpRequest, Transport } from '../connection.ts'
@@ -34,6 +34,7 @@ export interface EntrySource {
   }>
 }
 
+/** The source that sends its requests to a gateway, at `/v1/owned/KEY`. */
 export function gatewaySource(
   connection: Transport,
   timeoutMs: number,
@@ -63,7 +64,7 @@ export function gatewaySource(
       caller.watch<{ readonly value?: unknown; readonly error?: HalleyError }>({
         request: () => ({ path: `${pathOf(key)}/watch`, signed: { op: 'get', key } }),
         initial: {},
-        // The next patch changes the list in place.
+        // The list is copied, because the watch's next patch changes it in place.
         decode: ({ value }) => ({ value: structuredClone(value) }),
         signal
       })

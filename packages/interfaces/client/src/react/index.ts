@@ -1,5 +1,6 @@
 // halley-dht/react: hooks for a watched method, a query, a run, a room and the user
-// (docs/build/pages.md).
+// (docs/build/pages.md). Each hook describes a subscription, which shared.ts starts and shares
+// between equal hooks. live.ts restarts a watch after an error, and pages.ts keeps a paged list.
 'use client'
 import { type AnyClass, ORIGIN, type Origin, type Watched } from '@halley/aso/remote'
 import type { EventsOf, RoomHandle, RoomOptions } from '@halley/aso/room'
@@ -39,8 +40,9 @@ export function useWatch<Args extends unknown[], T>(
 export const useQuery = useWatch
 
 /**
- * All parameters but the last, which is the cursor. Optional ones have to be given too, or the
- * cursor would take their place.
+ * All parameters of a query function but the last, which is the cursor. Optional ones have to be
+ * given too, or the cursor would take their place. `[team: string, after?: string]` gives `[team:
+ * string]`.
  */
 type BeforeCursor<Args> = { [At in keyof Args]-?: [Args[At]] } extends [
   ...infer Leading,
@@ -88,6 +90,7 @@ export function useRun<W extends Workflow, Progress = unknown>(
   run: Run<W> | Skipped
 ): Live<RunStatus<Awaited<ReturnType<W>>, Progress>> {
   type Status = RunStatus<Awaited<ReturnType<W>>, Progress>
+  // A run has its method `status` under ORIGIN.
   const live = useWatch(run && (Reflect.get(run, ORIGIN) as Watchable<[], Status>))
   return live.error?.code === 'RUN_UNKNOWN' ? IDLE : live
 }
@@ -137,6 +140,8 @@ export function useRoom<T = AnyClass>(
   }, [client, key])
   const state = useShared<RoomState<T>>(subscription, id ? JOINING : OUTSIDE)
 
+  // The listeners may change with each render, so they are read from a ref. They are added to the
+  // room again only when the subscription or the names of the events change.
   const listeners = useRef({ on, onMissed })
   useEffect(() => {
     listeners.current = { on, onMissed }
@@ -154,6 +159,7 @@ export function useRoom<T = AnyClass>(
     }
   }, [subscription, events])
 
+  // `call` and `emit` look the room up when they are used, because rendering must not join it.
   const actions = useMemo(() => {
     const room = () => subscription && handleOf(subscription)
     const send = (kind: 'call' | 'emit', method: string, args: unknown[]): unknown => {
@@ -180,6 +186,7 @@ export function useRoom<T = AnyClass>(
   return useMemo(() => ({ ...state, ...actions }), [state, actions])
 }
 
+/** The `start` of a subscription that joins a room, and shows its status and its peers. */
 function joining<T>(join: () => RoomHandle<T>): Subscription<RoomState<T>, RoomHandle<T>>['start'] {
   return (show) => {
     const room = join()
@@ -191,6 +198,7 @@ function joining<T>(join: () => RoomHandle<T>): Subscription<RoomState<T>, RoomH
   }
 }
 
+/** The subscription that watches a method. Its ORIGIN names its client, its instance and itself. */
 function watchOf<Args extends unknown[], T>(
   method: Watchable<Args, T>,
   args: Args
@@ -211,6 +219,7 @@ function watchOf<Args extends unknown[], T>(
   return { client: origin.client, key: keyOf(origin.names, args), start }
 }
 
+/** The subscription that keeps a paged list, with a watch for each page. */
 function pagesOf<Args extends unknown[], Item extends Identified>(
   method: Watchable<Args, Page<Item>>,
   args: readonly unknown[]
@@ -225,7 +234,7 @@ function pagesOf<Args extends unknown[], Item extends Identified>(
   return { client, key: `pages ${key}`, start }
 }
 
-/** @throws HalleyError VALUE_INVALID */
+/** A text that is the same for equal hooks. @throws HalleyError VALUE_INVALID */
 function keyOf(names: readonly string[], args: readonly unknown[]): string {
   return JSON.stringify([
     names,

@@ -1,6 +1,7 @@
 // Keeps the value of a React hook current. A loop over a watch ends at an error such as
 // CLASS_UNKNOWN, but a component stays on the screen until a deploy fixes that. So the hook's
-// source is run again after every error. The value is dropped when its user signs out.
+// source (its watch, or the `whoami` of `useUser`) is run again after every error, with a backoff.
+// The value is dropped when its user signs out.
 import { hasSignedOut, JWTS, type Jwts } from '../jwt.ts'
 import { pauseAfter } from '../recovery.ts'
 import type { Subscription } from './shared.ts'
@@ -48,6 +49,7 @@ export function keepLive<T>(client: object, source: Source<T>): Subscription<Liv
   return (show) => {
     /** The last value, which is shown together with an error. */
     let last: Pick<Live<T>, 'value' | 'isProvisional'> = {}
+    /** The last login whose user was known. */
     let known = jwts?.latest
     let running = new AbortController()
     let failures = 0

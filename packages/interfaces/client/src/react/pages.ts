@@ -1,8 +1,8 @@
 // A list that consists of live pages of a query function, for `usePaginatedQuery`. Each page is a
-// watch.
+// watch. Its borders are two cursors of the query: it has the items after `after`, up to `until`.
 //
-// 1. No gaps and no overlaps. After its first result, a page is watched with both its borders, as
-//    the cursor `after.until`. The next page begins at that `until`
+// 1. No gaps and no overlaps. After its first result, a page is watched with both its borders,
+//    which are passed as one cursor, with a dot between them. The next page begins at that `until`
 //    (ordered/classes/src/classes/index-cursors.ts). A page that outgrows the function's limit
 //    returns an earlier `next`, and is split there. A page that loses its last item is joined with
 //    its neighbour.
@@ -62,12 +62,13 @@ interface Part<Item> {
   readonly until: string | undefined
   /** Until the part's watch reports, these are the items of the parts that it has replaced. */
   items: readonly Item[]
-  /** How many splits in a row have led to it. */
+  /** How many splits in a row have led to this page. */
   splits: number
-  /** The part's items still come from two watches. */
+  /** The page was made of two, and its own watch has not reported yet. */
   isJoined?: boolean
 }
 
+/** A page with its watch, and what that has reported. */
 interface Watched<Item> extends Part<Item> {
   hasNext: boolean
   isProvisional: true | undefined
@@ -95,7 +96,9 @@ export class PagedList<Item extends Identified> {
   /** The ids whose items may be moving between pages, and are shown as they were. */
   #doubted = new Set<string>()
   #isConfirming = false
+  /** The short-lived watches of `#fresh`. */
   readonly #reads = new Set<Watch>()
+  /** The pause before the next restart: 0, or RESTART_MS if no cursor has worked since the last. */
   #restartMs = 0
   #restart: ReturnType<typeof setTimeout> | undefined
 
@@ -134,6 +137,10 @@ export class PagedList<Item extends Identified> {
 
   // ── borders ──
 
+  /**
+   * Replaces `count` pages from the index `at`, as `splice` does. The watches of the old pages
+   * stop, and those of the new ones start.
+   */
   #replace(at: number, count: number, ...parts: Part<Item>[]): void {
     const wasProvisional =
       this.#parts.slice(at, at + count).some((part) => part.isProvisional) || undefined
@@ -164,6 +171,10 @@ export class PagedList<Item extends Identified> {
     for (const { watch } of this.#parts.splice(at, count, ...watched)) watch.stop()
   }
 
+  /**
+   * Handles a result of a page's watch. The first result fixes the page's `until`. A later one may
+   * split the page, or join it with its neighbour.
+   */
   #receive(part: Watched<Item>, page: Page<Item>): void {
     const { after, until, splits, items: before } = part
     const { items } = page
@@ -252,6 +263,9 @@ export class PagedList<Item extends Identified> {
     if (!this.#isConfirming) void this.#confirm()
   }
 
+  /**
+   * While ids are doubted, reads all pages afresh, and shows the changes that the read confirms.
+   */
   async #confirm(): Promise<void> {
     this.#isConfirming = true
     while (this.#doubted.size > 0) {
@@ -260,8 +274,8 @@ export class PagedList<Item extends Identified> {
       if (asked.size === 0) break
       const counts = await Promise.all(this.#parts.map((part) => this.#read(part))).then(
         (pages) => countsOf(pages.flat()),
-        // The watches report the error. Nothing must stay on the screen only because it cannot be
-        // checked.
+        // If the read fails, all doubted changes count as confirmed: no item may stay on the screen
+        // only because it cannot be checked. The pages' own watches report the error.
         () => undefined
       )
       if (this.#parts.length === 0) break
@@ -270,6 +284,7 @@ export class PagedList<Item extends Identified> {
     this.#isConfirming = false
   }
 
+  /** Reads all items between two borders afresh, in several requests if they exceed one page. */
   async #read(
     { after, until }: Pick<Part<Item>, 'after' | 'until'>,
     splits = 0
@@ -340,6 +355,7 @@ function notPage(): LiveError {
   )
 }
 
+/** Whether the query function itself has thrown the error. */
 function isThrown(error: LiveError): boolean {
   return error instanceof HalleyError && error.details.method !== undefined
 }

@@ -8,8 +8,9 @@ export interface Subscription<State, Handle = unknown> {
   readonly client: object
   readonly key: string
   /**
-   * Subscriptions with the same seat, such as one room with other arguments, compete. One that has
-   * no components left is stopped before another starts.
+   * Names what subscriptions with different keys compete for, such as one room that is joined with
+   * different arguments. Before a subscription starts, those with the same seat are stopped if they
+   * have no components left.
    */
   readonly seat?: string
   /** @param show is given each new state */
@@ -17,8 +18,12 @@ export interface Subscription<State, Handle = unknown> {
 }
 
 export interface Started<Handle> {
+  /** What components can act on: a room's handle. Undefined for a watch. */
   readonly handle: Handle
-  /** Called when components mount and there were none, which is how a page says "try again". */
+  /**
+   * Tries again at once after an error. It is called when the subscription had no components and
+   * one mounts, because remounting is how a page says "try again".
+   */
   retry(): void
   stop(): void
 }
@@ -31,8 +36,10 @@ interface Running extends Started<unknown> {
   release(): void
 }
 
+/** How long a subscription outlives its last component. */
 const LINGER_MS = 200
 
+/** The running subscriptions, by client and key. */
 const running = new WeakMap<object, Map<string, Running>>()
 
 /**
@@ -77,6 +84,7 @@ export function handleOf<State, Handle>(subscription: Subscription<State, Handle
 }
 
 /**
+ * The hook that subscribes a component, and returns the subscription's latest state.
  * @param initial the state on a server, during hydration, and until the first one arrives. It has
  *   to be the same object each time
  */

@@ -1,6 +1,9 @@
 // The calls of `room.call`. Each goes to the node of the room's current connection. If that is
 // lost, the call waits for the next connection, and is retried there with the same id. So it takes
 // effect once and in its turn, as any other call does.
+//
+// To reuse the retries and the ordering of hedging.ts, `RoomCalls` poses as a single `Node`, which
+// forwards each attempt to the current connection.
 import type { AnyClass, Remote } from '@halley/aso/remote'
 import type { CallerInit } from '../caller.ts'
 import { type HttpRequest, isForClass, type Reply, type RequestOptions } from '../connection.ts'
@@ -8,6 +11,7 @@ import { errorOf, HalleyError } from '../errors.ts'
 import { Hedging, type Node } from '../hedging.ts'
 import { Instances } from '../instances.ts'
 
+/** The room's current connection: its node, and the id that the room has given it. */
 interface Current {
   readonly node: Node
   readonly id: string
@@ -57,7 +61,8 @@ export class RoomCalls implements Node {
     const headers = { ...http.headers, ...(isForClass(http) && { 'halley-connection': id }) }
     const reply = await node.ask({ ...http, headers }, terms)
     const error = reply.status >= 400 ? errorOf(reply) : undefined
-    // The gateway has ended the connection, and says nothing about earlier attempts.
+    // The gateway has ended the connection. Its NOT_JOINED says nothing about earlier attempts of
+    // the call, so it is treated as a lost node, and the call is retried.
     if (error?.code === 'NOT_JOINED' && error.details.by === 'gateway')
       throw new HalleyError('NODE_UNREACHABLE', 'the connection to the room was lost')
     return reply

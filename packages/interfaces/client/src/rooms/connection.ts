@@ -1,7 +1,8 @@
 // One connection of a room. It is one long request at one node, on the WebSocket that also carries
 // the client's calls. The request joins the room, the parts of its response are the room's updates,
-// and the last part says why the connection has ended. The other side is in
-// packages/interfaces/gateway/src/adapters/socket-rooms.ts.
+// and the last part says why the connection has ended. The node's side is in
+// packages/interfaces/gateway/src/adapters/socket-rooms.ts. connector.ts opens the connections of a
+// "handle", the object that `client.room()` returns.
 
 import { recoveryOf } from '@halley/aso/recovery'
 import type { Peer, RoomLink, RoomUpdate } from '@halley/aso/room'
@@ -60,8 +61,9 @@ export interface Room {
 interface JoinOptions {
   readonly presence: unknown
   /**
-   * The request does not join. It is a long poll, which ends when the `onJoin` that has refused, or
-   * something that it has read, changes.
+   * Set after `onJoin` has refused the client. The request then does not join. It is a long poll,
+   * which ends when `onJoin`, or an instance that it has read, changes, so that another join may
+   * succeed.
    */
   readonly waits: true | undefined
   /** The join has been sent with this JWT. */

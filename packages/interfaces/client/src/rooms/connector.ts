@@ -1,5 +1,6 @@
-// Opens the connections of one room handle. When a connection has ended, the handle calls `backOff`
-// and then `join` again. The two kinds of ending get different pauses:
+// Opens the connections of one room handle (the object that `client.room()` returns). When a
+// connection has ended, the handle calls `backOff` and then `join` again. The two kinds of ending
+// get different pauses:
 //
 //   the connection was lost   The client fails over to the next node at once. It backs off only
 //                             when all nodes have failed.
@@ -20,7 +21,7 @@ import { type Gateway, type Left, type Room, RoomConnection } from './connection
 /** Pauses between joins stop growing after this many rounds, at about 1.6 s. */
 const BACKOFF_ROUNDS = 5
 
-/** The most that a client waits beyond what a node has asked for. */
+/** The most jitter that is added to a pause which a node has asked for. */
 const JITTER_MS = 2_000
 
 export class RoomConnector implements RoomTransport {
@@ -36,7 +37,7 @@ export class RoomConnector implements RoomTransport {
   readonly #busyUntil = new Map<number, number>()
   /** The credentials of the last join that was sent. */
   #sentLogin: Login | undefined
-  /** Those of the last join that has succeeded. */
+  /** The credentials of the last join that has succeeded. Undefined until one has. */
   #admittedLogin: Login | undefined
 
   constructor(
@@ -146,7 +147,10 @@ export class RoomConnector implements RoomTransport {
   }
 }
 
-/** An expired JWT, or an error that the class has thrown, would be the same at any node. */
+/**
+ * Whether another node may do better. An expired JWT, or an error that the class has thrown, would
+ * be the same at any node.
+ */
 function mayBeDueToNode({ reason, error }: Left): boolean {
   const isThrownByClass = error instanceof HalleyError && error.details.method !== undefined
   return reason !== 'expired' && !isThrownByClass

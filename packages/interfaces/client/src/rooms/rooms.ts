@@ -23,6 +23,7 @@ const DEPARTURES = 100
 
 /** A handle on which `leave` was called. */
 interface Departure {
+  /** The secret by which the room recognizes the handle's connections. */
   readonly session: string
   readonly ended: Promise<void>
 }

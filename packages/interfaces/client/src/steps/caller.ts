@@ -1,6 +1,7 @@
 // `halley-dht/steps`: lets a workflow call functions in the author's own process
 // (docs/build/workflows.md). This file becomes part of the workflow's bundle. Each attempt is a
-// `fetch`, so the node records it, signs it, and repeats it while no response comes.
+// `fetch`, so the node records it, signs it, and repeats it while no response comes. Such a
+// function is a "step", and server.ts serves the steps.
 import { Refusal } from '@halley/aso'
 import { StepError } from './errors.ts'
 import { pack, type StepAnswer, type StepCall, type StepFailure, unpack } from './protocol.ts'
@@ -30,8 +31,8 @@ interface Server extends Required<StepsOptions> {
 }
 
 /**
- * The workflow engine (sandbox/src/guest/workflows/main.js). That of a stored run may lack
- * `uninterrupted`.
+ * The workflow engine (sandbox/src/guest/workflows/main.js). A deployed workflow keeps the engine
+ * of its release, which may lack `uninterrupted`.
  */
 interface Engine {
   uninterrupted?<T>(key: string, task: () => Promise<T>): Promise<T>
@@ -60,7 +61,7 @@ export function steps<Functions = Record<string, (...args: unknown[]) => unknown
   if (!Number.isFinite(timeoutMs) || timeoutMs <= 0)
     throw new TypeError('the option timeoutMs of steps() is a positive number')
   const server = { url, attempts, timeoutMs }
-  // Awaiting or printing the object calls no step.
+  // Every property is a step, except those that `await`, JSON and printing look up.
   const get = (target: object, name: string | symbol): unknown =>
     typeof name !== 'string' || name in target || name === 'then' || name === 'toJSON'
       ? Reflect.get(target, name)
@@ -84,8 +85,9 @@ async function callStep(server: Server, name: string, args: readonly unknown[]):
   return engine.uninterrupted ? engine.uninterrupted(call.key, task) : task()
 }
 
+/** Attempts the step until it returns, fails for good, or has used up its attempts. */
 async function attemptUntilDone(server: Server, call: StepCall): Promise<unknown> {
-  // After an await, the stack no longer has the author's line.
+  // The stack for a later error is taken now. After an await, it no longer has the author's line.
   const { stack } = new Error()
   for (let attempt = 1; ; attempt++) {
     const answer = await attemptStep(server, call, attempt)
@@ -102,6 +104,10 @@ async function attemptUntilDone(server: Server, call: StepCall): Promise<unknown
   }
 }
 
+/**
+ * Makes one attempt. A failure of the network or of a proxy becomes a `StepFailure` too: `threw` if
+ * another attempt may help, and otherwise `rejected`.
+ */
 async function attemptStep(
   { url, timeoutMs }: Server,
   call: StepCall,
@@ -143,7 +149,7 @@ async function attemptStep(
   }
 }
 
-/** Undefined if something else has answered, such as a proxy. */
+/** Parses a response. Undefined if it is not from `serveSteps`, but from a proxy, for example. */
 function answerIn(text: string): StepAnswer | undefined {
   try {
     const answer = JSON.parse(text)

@@ -46,9 +46,11 @@ interface Reply {
  */
 const TOLERANCE_SECONDS = 300
 
+/** The message of an error is cut to this length before it is sent to the workflow. */
 const MESSAGE_CHARACTERS = 2_048
 const HEADERS = { 'content-type': 'application/json' }
 
+/** Holds the key of the running step, for `stepKey`. */
 const keys = new AsyncLocalStorage<string>()
 
 /**
@@ -95,7 +97,8 @@ export function serveSteps(functions: object, options: ServeStepsOptions): StepS
     }
   }
   const listener = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
-    // A body that is too large still gets its answer.
+    // The request is not destroyed when `readBody` stops early, so a body that is too large still
+    // gets its answer.
     const body = request.iterator({ destroyOnReturn: false })
     const { status, text } = await serve((name) => request.headers[name]?.toString(), body)
     response
@@ -133,6 +136,7 @@ async function readBody(body: Body): Promise<Buffer> {
   return Buffer.concat(chunks)
 }
 
+/** Checks the node's signature and the timestamp. @throws Rejection STEP_UNVERIFIED */
 function verify(secrets: readonly Buffer[], header: Header, body: Buffer): void {
   const unverified = (why: string) =>
     new Rejection(401, 'STEP_UNVERIFIED', `the server of steps ${why}`)
@@ -161,7 +165,10 @@ function verify(secrets: readonly Buffer[], header: Header, body: Buffer): void 
     )
 }
 
-/** A webhook to the same destination is signed too, so the body may be anything. */
+/**
+ * Parses the call in a body. A valid signature does not prove that it is one, because the node also
+ * signs other webhooks to the same destination.
+ */
 function callIn(body: Buffer): Omit<StepCall, 'args'> & { readonly args: unknown[] } {
   const invalid = (why: string) =>
     new Rejection(400, 'REQUEST_INVALID', `the request is not from steps(): ${why}`)
@@ -200,6 +207,7 @@ async function run(
   return { status: 200, text }
 }
 
+/** The response for what was thrown: a `Rejection`, the step's `Refusal`, or any other error. */
 function failureOf(error: unknown): { readonly status: number; readonly answer: StepAnswer } {
   const { name, code, message } = Object(error) as Record<string, unknown>
   const told = {

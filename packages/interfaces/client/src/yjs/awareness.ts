@@ -1,5 +1,6 @@
 // Carries Yjs's awareness (the cursors and names of a document's users) as the presence of a room.
-// The room knows who is there, so a cursor disappears when its connection does.
+// The room knows who is there, so a cursor disappears when its connection does. provider.ts calls
+// this file. A `client` is the id of a Y.Doc, and its `clock` counts the changes of its state.
 import type { Peer } from '@halley/aso/room'
 import {
   type Awareness,
@@ -19,6 +20,7 @@ export function presenceOf(awareness: Awareness): AwarenessPresence {
   return { client, clock: meta.get(client)?.clock ?? 0, state }
 }
 
+/** Keeps the states of the other clients in an awareness equal to the presences in the room. */
 export class RemoteStates {
   readonly #awareness: Awareness
   readonly #origin: unknown
@@ -32,7 +34,7 @@ export class RemoteStates {
 
   /**
    * Makes the awareness show these peers. A client that has joined again is listed twice until its
-   * old connection has ended.
+   * old connection has ended, so its presence with the highest clock is used.
    */
   show(peers: readonly Peer[]): void {
     const awareness = this.#awareness
@@ -53,6 +55,7 @@ export class RemoteStates {
   }
 }
 
+/** Encodes presences as an update of y-protocols. */
 function updateOf(presences: readonly AwarenessPresence[]): Uint8Array {
   // The clock is raised by one, because that of a new awareness is 0, and Yjs ignores a state with
   // that clock.
@@ -63,7 +66,7 @@ function updateOf(presences: readonly AwarenessPresence[]): Uint8Array {
   return encodeAwarenessUpdate({ meta } as Awareness, [...states.keys()], states)
 }
 
-/** Peers can send any value. */
+/** Checks the form of a presence, because peers can send any value. */
 function isPresence(value: unknown): value is AwarenessPresence {
   const { client, clock, state } = Object(value)
   const isCount = (number: number) => Number.isSafeInteger(number + 1) && number >= 0

@@ -1,6 +1,7 @@
 // `halley-dht/yjs/object`: the base class of a Yjs document (docs/build/yjs.md). It is a room whose
 // methods serve provider.ts, and log.ts stores it. The methods need a connection, so a subclass's
 // `onJoin` alone decides who may read.
+//
 // The document is a log of Yjs updates, and `head` is the key of its last entry. Compaction
 // replaces entries by a snapshot. To drop the history of a map key that is often overwritten, a
 // snapshot may "copy" its value into a new Yjs item (overwritten.ts). `copied` is the key of the
@@ -89,6 +90,7 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
     log.upgrade()
     if (isChecked && !log.has(after)) return null
     const page = log.page(after)
+    // The last page says whether the client may write, but only if a subclass decides that.
     const hasRights = this.canWrite !== YDocument.prototype.canWrite
     if (!page.isLast || !hasRights) return page
     return whenSettled(this.#mayWrite(connection), (canWrite) => ({
@@ -97,7 +99,7 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
     }))
   }
 
-  /** Null if its entry has been compacted. */
+  /** One part of a large entry. Null if the entry has been compacted. */
   yjsPart(id: string, index: number): Uint8Array | null {
     this.#reader()
     return new Log(this.#yjs).part(id, index) ?? null
@@ -124,12 +126,19 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
     })
   }
 
+  /**
+   * Sends a new entry to all providers. Returns the key of the last snapshot that has copied
+   * values. `yjsWrite` and `yjsFinish` pass that key to the provider, although their type is
+   * `void`.
+   * @param previous the key of the entry before it
+   */
   #broadcast(previous: string, entry: Entry): string | undefined {
     const { room } = this as YDocument
     room.broadcast('yjs', { ...entry, previous })
     return this.#yjs.copied
   }
 
+  /** The caller's connection. @throws Refusal JOIN_FIRST if the caller has not joined */
   #reader(): Connection {
     const { connection } = this.room
     if (connection === undefined)
@@ -150,6 +159,7 @@ export class YDocument<Events extends object = Record<never, never>> extends Roo
     }
   }
 
+  /** Runs `write` if `canWrite` permits it. @throws Refusal JOIN_FIRST, READ_ONLY */
   #asWriter(write: (connection: Connection) => void): void {
     const connection = this.#reader()
     return whenSettled(this.canWrite(connection), (canWrite) => {

@@ -1,13 +1,14 @@
 // Keeps the updates of a Yjs document as a log in rows (stored.ts), and compacts it. It runs in the
-// sandbox.
+// sandbox, for document.ts. An "event" is one run of a method or a timer there, and may read and
+// change only so much (stored.ts). A "tick" is the event of a timer.
 //
 // Appending reads nothing but the update, so it costs the same in a document of any size. A timer
 // compacts in one of two ways:
 //
 //   snapshot   builds the Y.Doc, which drops deleted content, and replaces all entries with its
-//              state. That costs in proportion to the document, so it waits until a fixed share has
-//              been added or deleted. A log that one event cannot read takes several ticks
-//              (rebuild.ts). Further ticks remove the replaced entries.
+//              state. That costs in proportion to the document, so it waits until a fixed share
+//              (GROWTH) has been added or deleted. A log that one event cannot read takes several
+//              ticks (rebuild.ts). Further ticks remove the replaced entries.
 //   merge      replaces the newest entries with one. That costs in proportion to these entries.
 //
 // The result has the key of the last entry that it replaces, so a client that reads on from any
@@ -49,15 +50,21 @@ export interface LogState {
    */
   bytes: number
   structs: number
+  /** The rows that the entries and their parts take. */
   rows: number
+  /**
+   * `bytes` after the last snapshot, or after the last attempt at one. 0 makes the next one due.
+   */
   snapshotBytes: number
   /**
-   * The characters and values that were deleted since the last snapshot. A stored log may lack it.
+   * The characters and values that were deleted since the last snapshot. Absent in a log that an
+   * earlier release has stored: see `upgrade`.
    */
   deleted?: number
   /** The entries after this key have not been compacted, and `fresh` counts them. */
   compacted: string
   fresh: number
+  /** The timers for a compaction are set. */
   isDue: boolean
   /**
    * The key of a snapshot, while the entries that it has replaced are yet to be removed. The counts
@@ -67,12 +74,14 @@ export interface LogState {
   /** The key of the last snapshot that has copied values. */
   copied?: string
   /**
-   * Copies may have client ids of 32 bits. Absent if the document may have reached the provider of
-   * a stored page that recognises a copy only by a longer id.
+   * Snapshots may copy values under Yjs client ids of 32 bits (overwritten.ts). Absent if a
+   * provider of an earlier release may have read the document, because that recognises a copy only
+   * by a longer id.
    */
   hasShortIds?: true
   /**
-   * A snapshot that takes several ticks, and the value of `compacted` for which its positions hold.
+   * The progress of a snapshot that takes several ticks, with the value that `compacted` had when
+   * it began. If `compacted` has changed since, the progress is void.
    */
   rebuild?: RebuildState & { readonly compacted: string }
 }
@@ -112,11 +121,13 @@ const DELETIONS_MS = { least: 10_000, perStruct: 20, perByte: 0.1 }
 /** An upload without a new part for this long has been abandoned. */
 const UPLOAD_MS = 600_000
 
+/** What an update adds to the counts of `LogState`. */
 interface Measure {
   readonly structs: number
   readonly deleted: number
 }
 
+/** For an upload that is too large to be read and measured. */
 const UNCHECKED: Measure = { structs: 0, deleted: 0 }
 
 export function emptyLog(): LogState {
@@ -150,7 +161,8 @@ export class Log {
       )
     if (index >= UPLOAD_PARTS) throw tooLarge(UPLOAD_PARTS * PART_BYTES)
     const { count, bytes } = uploads().get(id) ?? { count: 0, bytes: 0 }
-    // Every reader knows the ids of finished uploads, whose parts must not change.
+    // The part has to be the next one, after full parts only. It must not exist yet either: every
+    // reader knows the ids of finished uploads, and could otherwise overwrite their parts.
     if (
       index !== count ||
       bytes !== count * PART_BYTES ||
@@ -185,8 +197,9 @@ export class Log {
     return entries().get(key) !== undefined
   }
 
+  /** The entries after a key, as many as fit into one answer. */
   page(after: string): Page {
-    // Only a provider that needs long ids reads from the empty key (protocol.ts).
+    // Only providers of earlier releases read from the empty key (`START` in protocol.ts).
     if (after === '') delete this.#state.hasShortIds
     const page: Entry[] = []
     let bytes = 0
@@ -199,12 +212,12 @@ export class Log {
     return { entries: page, isLast: (page.at(-1)?.key ?? after) >= this.#state.head }
   }
 
-  /** Undefined if its entry has been compacted. */
+  /** One part of a large entry. Undefined if the entry has been compacted. */
   part(id: string, index: number): Uint8Array | undefined {
     return partsOf(id).get(`${index}`)
   }
 
-  /** @throws Refusal DOCUMENT_TOO_LARGE */
+  /** Builds the Y.Doc from all entries. @throws Refusal DOCUMENT_TOO_LARGE */
   document(): Y.Doc {
     if (this.#state.bytes > EVENT_BYTES)
       throw new Refusal(
@@ -222,7 +235,10 @@ export class Log {
     return load((this.#list('', 1)[0] as Row).value)
   }
 
-  /** Returns an entry that the clients have to be sent. */
+  /**
+   * Does one tick of compaction: removes entries that a snapshot has replaced, works on a snapshot,
+   * or merges. Returns a snapshot that has copied values, because the clients have to be sent that.
+   */
   compact(): Entry | undefined {
     const state = this.#state
     let entry: Entry | undefined
@@ -245,14 +261,15 @@ export class Log {
     this.compact()
   }
 
+  /** Makes the next compaction a snapshot, however little the log has grown. */
   requestSnapshot(): void {
     Object.assign(this.#state, { snapshotBytes: 0, deleted: 0 })
     this.#schedule()
   }
 
   /**
-   * A stored log without `deleted` may be long and lack a snapshot, so it gets one when it is first
-   * used.
+   * Requests a snapshot for a log that an earlier release has stored, which has no `deleted`. Such
+   * a log may be long and lack a snapshot.
    */
   upgrade(): void {
     if (this.#state.deleted === undefined) this.requestSnapshot()
@@ -260,8 +277,8 @@ export class Log {
 
   /**
    * Removes abandoned uploads: one tick marks all uploads as idle, and later ticks remove those
-   * that still have the mark. A tick removes only one, because it may have most of the rows that an
-   * event can delete.
+   * that still have the mark. A tick removes only one upload, because its parts may be most of the
+   * rows that an event can delete.
    */
   sweepUploads(): void {
     const pending = uploads().list({ limit: EVENT_ROWS })
@@ -275,11 +292,13 @@ export class Log {
     if (pending.length > 0) comet.setTimer(UPLOADS_TIMER, { after: abandoned ? '1s' : UPLOAD_MS })
   }
 
+  /** Lists the entries after a key, without those that a snapshot has replaced. */
   #list(after: string, limit: number): Row[] {
     const { start = '' } = this.#state
     return after < start ? entries().list({ start, limit }) : entriesAfter(after, limit)
   }
 
+  /** Appends an entry, and returns its key. */
   #add(stored: Stored, { structs, deleted }: Measure): string {
     const state = this.#state
     this.upgrade()
@@ -297,6 +316,7 @@ export class Log {
     return state.head
   }
 
+  /** Sets the timers for a compaction, if one is unfinished or the log has changed enough. */
   #schedule(): void {
     const state = this.#state
     const { bytes, snapshotBytes, deleted = 0, fresh, start, rebuild } = state
@@ -313,10 +333,11 @@ export class Log {
     return bytes + deleted >= GROWTH * snapshotBytes
   }
 
+  /** Takes a snapshot in this tick if the log is small enough, and else does one step of one. */
   #takeSnapshot(): Entry | undefined {
     const state = this.#state
-    // After a rollback, a class without rebuilds may have compacted the entries that were being
-    // read.
+    // A rebuild starts over if the entries that it was reading have been compacted. That happens if
+    // the class was rolled back to a release without rebuilds.
     if (state.rebuild?.compacted !== state.compacted) this.#dropRebuild()
     if (state.bytes <= EVENT_BYTES && state.structs <= EVENT_STRUCTS && state.rows <= SNAPSHOT_ROWS)
       return this.#replaceAll({ doc: this.document(), shortened: new Set() })
@@ -326,6 +347,7 @@ export class Log {
     return typeof outcome === 'string' ? undefined : this.#replaceAll(outcome)
   }
 
+  /** Stores the built document as a snapshot. Returns its entry if it has copied values. */
   #replaceAll({ doc, shortened }: Built): Entry | undefined {
     const state = this.#state
     const hasCopies = copyValues(doc, shortened, comet.getSystemTime(), state.hasShortIds === true)
@@ -364,6 +386,7 @@ export class Log {
     delete this.#state.rebuild
   }
 
+  /** Removes entries before the snapshot at `start`, as many as one event may. */
   #removeReplaced(start: string): void {
     let rows = 0
     for (const { key, value } of entriesAfter('', Math.floor(EVENT_BYTES / INLINE_BYTES))) {
@@ -400,6 +423,7 @@ export class Log {
     }
   }
 
+  /** Replaces consecutive entries with one, under the key of the last. */
   #replace(rows: readonly Row[], update: Uint8Array): void {
     for (const { key, value } of rows) {
       entries().delete(key)
@@ -422,11 +446,13 @@ interface Row {
   readonly value: Stored
 }
 
+/** The key of the next entry: a counter and random characters, as in `000000000042-k3x9q1ab`. */
 function keyAfter(key: string): string {
   const number = Number.parseInt(key || '0', 10) + 1
   return `${String(number).padStart(12, '0')}-${Math.random().toString(36).slice(2, 10)}`
 }
 
+/** An entry as clients get it: with its update, or with the id of its parts if it is large. */
 function entryOf(key: string, stored: Stored, update: Uint8Array): Entry {
   const isSmall = stored instanceof Uint8Array || update.length <= PART_BYTES
   return { key, update: isSmall ? update : { id: stored.id, count: stored.count } }

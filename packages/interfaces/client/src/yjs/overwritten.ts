@@ -2,9 +2,10 @@
 // shape is. The document's class does that in a snapshot (log.ts). The provider in a web page
 // (provider.ts) uses the other half of this file, to keep the page's edits.
 //
-// Yjs keeps a tombstone for each value that a key has had, because a late edit may name any of them
-// as its origin. They form a tree, whose rightmost item is the current value. Of two siblings, the
-// one with the higher client id stands on the right.
+// Each value of a key is an "item", which names the item that it has overwritten as its "origin".
+// An item without an origin is a "root". Yjs keeps a tombstone for each value that a key has had,
+// because a late edit may name any of them as its origin. They form a tree, whose rightmost item is
+// the current value. Of two siblings, the one with the higher client id stands on the right.
 //
 // A snapshot therefore *copies* the current value into a new root, under a client id above all
 // others. In every replica the copy wins against the old tree, and against whatever is added to
@@ -13,11 +14,12 @@
 //   before    a ← b ← c ← d
 //   after     d (a tombstone, now a root)    bridge    copy of d
 //
-// This holds for the edits of any client, so all replicas agree. But an edit that was in flight
-// loses against the copy: it is "displaced". The tombstone tells a provider which item was copied,
-// and the provider makes such an edit again (`applyStored`, `displacedIn` and `reinstate`). The
-// bridge is an empty root that leads an UndoManager to the copy (`linkForUndo`). A snapshot writes
-// bridges under one new client id (the "bridger"), and copies under the next id (the "copier").
+// The copy wins against the edits of any client, so all replicas agree. But an edit that was in
+// flight loses against the copy: it is "displaced". The tombstone tells a provider which item was
+// copied, and the provider makes such an edit again (`applyStored`, `displacedIn` and `reinstate`).
+// The bridge is an empty root that leads an UndoManager to the copy (`linkForUndo`). A snapshot
+// writes bridges under one new client id (the "bridger"), and copies under the next id (the
+// "copier").
 //
 // A value that is itself a shared type is never copied, because edits inside it name it as their
 // parent.
@@ -39,13 +41,14 @@ const FIRST_COPIER = 2 ** 31
 const MARKS = 'halley:deleted'
 
 /**
- * Values are copied once the keys with at least `items` items have `total` of them together. Most
- * documents never get there.
+ * A history is long if it has at least `items` items. Values are copied once the long histories
+ * have `total` items together. Most documents never get there.
  */
 const LONG = { items: 8, total: 5_000 }
 
 type Struct = Y.Item | Y.GC
 
+/** The items that one key of a map has had. */
 interface History {
   /** Names the map and the key. */
   readonly name: string
@@ -55,7 +58,8 @@ interface History {
 }
 
 /**
- * Copies the values of keys with a long history. The document can only be encoded afterwards.
+ * Copies the values of keys with a long history. Afterwards `doc` is good for nothing but being
+ * encoded.
  * @param shortened keys that have to be copied, because `shortenHistories` has changed them
  * @param now the time. It varies the client id, so that a document that was restored from a backup
  *   does not reuse the id of a lost snapshot
@@ -78,7 +82,9 @@ export function copyValues(
     (most, id) => Math.max(most, id + 1),
     FIRST_COPIER
   )
-  // Each snapshot uses up a small share of the short ids that are left.
+  // The bridger's id lies above all ids in the document. It is picked from the lowest 256th of the
+  // 32-bit ids that are left, so each snapshot uses up few of them. If too few are left, or
+  // `isShort` is false, it gets a longer id.
   const choices = isShort ? Math.floor((SHORT_IDS - free) / 256) : 0
   const bridger = choices >= 256 ? free + (now % choices) : Math.max(free, SHORT_IDS + now)
   const copier = bridger + 1
@@ -114,8 +120,9 @@ export function uncopyable(doc: Y.Doc, names: ReadonlySet<string>): string[] {
  * `copyValues`.
  *
  * A branch that has lost never wins again, so only the path from a root to the current item
- * matters. On it, an item stays if a later one names it, and so does its child, with which that
- * later one competes. The document can only be encoded afterwards.
+ * matters. An item on that path stays if an item in the rest of the log names it as its origin. Its
+ * child on the path stays too, because the later item competes with that child. Afterwards `doc` is
+ * good for nothing but being encoded.
  *
  * @param named the items that the rest of the log names as origins
  * @param spared keys that must keep their history
@@ -152,15 +159,16 @@ export interface Displaced {
   readonly item: Y.Item
   readonly copy: Y.ID
   /**
-   * What the page has made of the key since the item that was copied. Undefined if it has left it
-   * alone.
+   * What the page has made of the key since the item that was copied: a new value, a deletion, or a
+   * value that cannot be recovered (`lost`). Undefined if the page has left the key alone.
    */
   readonly edit: { readonly value: unknown } | 'deleted' | 'lost' | undefined
 }
 
 /**
- * Applies an update of the log. To be called in a transaction, at whose end Yjs may join the
- * displaced items with their neighbours.
+ * Applies an update of the log, and returns the page's values that its copies displace. To be
+ * called in a transaction, because at the end of one Yjs may join the displaced items with their
+ * neighbours.
  */
 export function applyStored(doc: Y.Doc, update: Uint8Array): Displaced[] {
   const displaced = displacedBy(doc, update)
@@ -169,6 +177,7 @@ export function applyStored(doc: Y.Doc, update: Uint8Array): Displaced[] {
   return displaced
 }
 
+/** The values of `doc` that the copies in this update will displace, once it is applied. */
 function displacedBy(doc: Y.Doc, update: Uint8Array): Displaced[] {
   if (doc.store.clients.size === 0) return []
   // In an update, only roots name their key. The highest client comes first.
@@ -199,7 +208,8 @@ function displacedBy(doc: Y.Doc, update: Uint8Array): Displaced[] {
 }
 
 /**
- * An UndoManager follows these links. Without them, it would take the copy for another user's edit,
+ * Points the bridge and the displaced item at the copy, through Yjs's field `redone`. An
+ * UndoManager follows these links. Without them, it would take the copy for another user's edit,
  * and undo nothing before it.
  */
 function linkForUndo(doc: Y.Doc, { item, copy, edit }: Displaced): void {
@@ -238,10 +248,11 @@ function markOf({ lastId }: Y.Item): string {
 }
 
 /**
- * The edits that came from elsewhere, such as y-indexeddb, and have lost against a copy at once.
- * Their values are there until Yjs collects the garbage of their transaction. They may be mere
- * history, so only those count that `isMissing` confirms.
- * @param before the state vector before they came
+ * The edits that were loaded from another source than the cluster, such as y-indexeddb, and have
+ * lost against a copy on arrival. Their values can be read until Yjs collects the garbage of their
+ * transaction. Some may be old values that the cluster has seen long ago, so an edit is made again
+ * only if `isMissing` confirms it.
+ * @param before the document's state vector before they were loaded
  */
 export function displacedIn(
   { store, share }: Y.Doc,
@@ -299,6 +310,7 @@ export function reinstate({ item, copy, edit }: Displaced, onLost: (key: string)
   current.redone = currentOf(item).id
 }
 
+/** Whether the document has received the item with this id. */
 function has({ store }: Y.Doc, { client, clock }: Y.ID): boolean {
   return clock < Y.getState(store, client)
 }
@@ -307,6 +319,7 @@ function currentOf(item: Y.Item): Y.Item {
   return (item.parent as Y.Map<unknown>)._map.get(item.parentSub as string) ?? item
 }
 
+/** The history of each key of each map. */
 function historiesOf(doc: Y.Doc): History[] {
   const histories: History[] = []
   for (const structs of doc.store.clients.values())
@@ -322,6 +335,7 @@ function historiesOf(doc: Y.Doc): History[] {
   return histories
 }
 
+/** The long histories whose values can be copied, or none while they are too few (`LONG`). */
 function longOnes(histories: readonly History[]): History[] {
   const long = histories.filter(
     ({ items, current }) => items.length >= LONG.items && isPlain(current)
@@ -329,6 +343,7 @@ function longOnes(histories: readonly History[]): History[] {
   return long.reduce((sum, { items }) => sum + items.length, 0) >= LONG.total ? long : []
 }
 
+/** Whether the value is neither a shared type nor a subdocument, and so can be copied. */
 function isPlain({ content }: Y.Item): boolean {
   // Yjs exports the class of a subdocument's content only from 13.6.9 on.
   return !(content instanceof Y.ContentType || 'doc' in content)
@@ -346,6 +361,7 @@ function pathOf(items: readonly Y.Item[]): Y.Item[] {
   return path.reverse()
 }
 
+/** A new root for the same key as the item: with the item's value, or as a tombstone. */
 function rootLike({ parent, parentSub, content }: Y.Item, id: Y.ID, isDeleted: boolean): Y.Item {
   const root = new Y.Item(
     id,
@@ -361,7 +377,10 @@ function rootLike({ parent, parentSub, content }: Y.Item, id: Y.ID, isDeleted: b
   return root
 }
 
-/** Adjacent garbage becomes one struct, which is what makes the document small. */
+/**
+ * Replaces structs in the document. Adjacent garbage becomes one struct, which is what makes the
+ * document small.
+ */
 function replace({ store }: Y.Doc, replacements: ReadonlyMap<Struct, Struct[]>): void {
   for (const [client, structs] of store.clients) {
     const kept: Struct[] = []

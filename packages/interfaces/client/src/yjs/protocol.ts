@@ -2,8 +2,8 @@
 // cluster (document.ts) exchange, and its limits.
 //
 // The document is a log of Yjs updates. Each entry has a key, which sorts after all earlier ones
-// and ends with random digits. So a client can name its position, and the document can tell whether
-// that position is part of its history, even after a restore from a backup.
+// and ends with random characters. So a client can name its position, and the document can tell
+// whether that position is part of its history, even after a restore from a backup.
 
 /**
  * A larger update is cut into parts. A call could carry twice as much, but nodes throttle visitors'
@@ -18,8 +18,11 @@ export const UPLOAD_PARTS = 800
 const WINDOW = 4
 
 /**
- * A key that sorts before all keys. The provider in a stored page may read from the empty key
- * instead, which tells the class that it needs long ids.
+ * A key that sorts before all keys. A provider reads the whole log from here.
+ *
+ * Providers of earlier releases, which browsers may still have cached, read from the empty key
+ * instead. The class recognises them by that. It then copies values (overwritten.ts) only under Yjs
+ * client ids of more than 32 bits, since these providers notice no other copies.
  */
 export const START = '0'
 
@@ -33,7 +36,7 @@ export const NOTHING = Uint8Array.of(0, 0)
 export interface Parts {
   /** Identifies the update whose parts these are. */
   readonly id: string
-  /** How many parts there are. */
+  /** The parts have the indexes from 0 to `count - 1`. */
   readonly count: number
 }
 
@@ -44,8 +47,9 @@ export interface Entry {
   readonly update: Uint8Array | Parts
 }
 
+/** One answer of `yjsRead`: a stretch of the log, as in pagination. */
 export interface Page {
-  /** The entries of this page. */
+  /** Consecutive entries of the log, the oldest first. */
   readonly entries: readonly Entry[]
   /** Whether this page ends the log. */
   readonly isLast: boolean
@@ -67,6 +71,7 @@ export interface AwarenessPresence {
   readonly state: Readonly<Record<string, unknown>> | null
 }
 
+/** Cuts an update into parts of PART_BYTES. `joined` puts them together again. */
 export function cut(update: Uint8Array): Uint8Array[] {
   const length = Math.ceil(update.length / PART_BYTES)
   return Array.from({ length }, (_, at) => update.slice(at * PART_BYTES, (at + 1) * PART_BYTES))
@@ -82,6 +87,9 @@ export function joined(parts: readonly Uint8Array[]): Uint8Array {
   return update
 }
 
+/**
+ * Calls `call` for each index below `count`, WINDOW at a time, and returns the results in order.
+ */
 export async function inWindows<T>(
   count: number,
   call: (index: number) => Promise<T>

@@ -1,10 +1,14 @@
 // `halley-dht/yjs`: keeps a Y.Doc in step with an instance of a class that extends YDocument
 // (docs/build/yjs.md). Its events and its methods have the names that y-websocket gave them.
 //
-// Two loops run while the room is joined. One reads the log of the document (protocol.ts): it
-// applies each broadcast that follows the provider's position, and reads the log after any gap. The
-// other sends local updates, one call at a time, and keeps each until it is stored (unsent.ts). No
+// Two loops run while the room is joined. `pull` reads the log of the document (protocol.ts): it
+// applies each broadcast that follows the provider's position, and reads the log after any gap.
+// `push` sends local updates, one call at a time, and keeps each until it is stored (unsent.ts). No
 // failure ends a loop: it pauses, and tries again.
+//
+// A snapshot in the cluster may copy the values of often-overwritten map keys. Local edits of those
+// keys that were in flight are then "displaced", and the provider makes them again. overwritten.ts
+// explains both.
 
 import { type Failed, recoveryOf, recoveryPauseMs } from '@halley/aso/recovery'
 import type { RoomHandle } from '@halley/aso/room'
@@ -97,7 +101,7 @@ export class HalleyProvider {
   readonly #remote: RemoteStates
   readonly #listeners = new Map<string, Set<Listener<never>>>()
   readonly #unsent: Unsent
-  /** From `connect` to `disconnect`. It keeps trying while it is refused. */
+  /** Set from `connect` to `disconnect`. The room keeps trying to join while it is refused. */
   #room: Room | undefined
   #status: ProviderStatus = 'disconnected'
   #isSynced = false
@@ -105,9 +109,9 @@ export class HalleyProvider {
   /** The document has all entries of the log up to this key. Empty until it has read any. */
   #position = ''
   /**
-   * The key of the last snapshot with copied values (overwritten.ts) before this page's last
-   * update. The copies may have displaced the page's edits, so these count as saved only when
-   * `#position` has reached this key.
+   * The key of the last snapshot with copied values (overwritten.ts), as the answer to this
+   * provider's last update has named it. Empty if there is none. The copies may have displaced
+   * local edits, so these count as saved only when `#position` has reached this key.
    */
   #written = ''
   /**
@@ -115,6 +119,7 @@ export class HalleyProvider {
    * applied.
    */
   #isBehind = true
+  /** The broadcasts that have not been applied yet. */
   #inbox: Appended[] = []
   /**
    * Edits that were loaded from elsewhere, such as y-indexeddb, and have lost against a copied
@@ -262,6 +267,7 @@ export class HalleyProvider {
     this.#listeners.clear()
   }
 
+  /** Queues each update of the document for sending, unless this provider has applied it. */
   readonly #onUpdate = (
     update: Uint8Array,
     origin: unknown,
@@ -276,6 +282,7 @@ export class HalleyProvider {
     this.#run('push')
   }
 
+  /** Records local deletions, and notes loaded edits that a copy has displaced. */
   readonly #onTransaction = (transaction: Y.Transaction): void => {
     const { local, origin, doc, beforeState } = transaction
     if (local) markDeletions(transaction)
@@ -287,6 +294,7 @@ export class HalleyProvider {
     if (Object.values(changes).flat().includes(this.awareness.clientID)) this.#announce()
   }
 
+  /** Sends this client's awareness to the room, as its presence. */
   #announce(): void {
     this.#guarded(() => this.#room?.setPresence(presenceOf(this.awareness)))
   }
@@ -340,6 +348,7 @@ export class HalleyProvider {
       : this.#maySend && !this.#unsent.isEmpty
   }
 
+  /** Runs a loop until it has no work left, unless it is running already. */
   async #run(loop: Loop): Promise<void> {
     if (this.#running.has(loop)) return
     this.#running.add(loop)
@@ -355,7 +364,7 @@ export class HalleyProvider {
         const error = thrown as ProviderEvents['error']
         const isRefusedEdit = loop === 'push' && !isTransient(error)
         this.#isBehind ||= loop === 'pull'
-        // The user may have deleted the cause while it was being sent.
+        // While the update was in flight, the user may have deleted what the class has refused.
         if (isRefusedEdit && this.#unsent.shrink()) continue
         // The pause begins first, because a listener may end it by undoing the edit.
         const paused = isRefusedEdit
@@ -369,8 +378,8 @@ export class HalleyProvider {
       }
     }
     this.#running.delete(loop)
-    // An entry that is still being read may be a copy that displaces the edits, which are then made
-    // again.
+    // The edits count as saved only when the log has been read up to `#written`. An unread entry
+    // may have a copy that displaces them, and they are then made and sent again.
     const isRead = this.#running.size === 0 && this.#isSynced && this.#position >= this.#written
     if (isRead && this.#unsent.isEmpty) this.#setSaved(true)
   }
@@ -385,7 +394,8 @@ export class HalleyProvider {
   async #hold(error: Failed, failures: number): Promise<void> {
     const isReadOnly = error.code === 'READ_ONLY'
     const refusal = new AbortController()
-    // A provider that follows its rights learns of a change without sending the update.
+    // A provider that polls its right to write (`#followRights`) needs no further attempts: the
+    // poll ends this pause when the right returns.
     const isFollowed = isReadOnly && this.#rightsTimer !== undefined
     const backoffMs = Math.min(recoveryPauseMs(error, failures), REFUSED_MS)
     const ms = isFollowed ? 2 ** 30 : Math.max(backoffMs, retryAfterMs(error), this.#unsent.pauseMs)
@@ -403,8 +413,8 @@ export class HalleyProvider {
    */
   #followRights(room: Room, { canWrite }: Page): void {
     const ask = async (): Promise<void> => {
-      // The next answer comes soon, and a failure that lasts shows in the status or in the next
-      // edit.
+      // A failed poll is ignored. The next one follows soon, and a failure that lasts shows in the
+      // status or in the next edit.
       const page = await room.call.yjsRead(END, false).catch(() => null)
       if (this.#rightsTimer !== timer) return
       if (page === null) timer = this.#rightsTimer = setTimeout(ask, RIGHTS_MS)
@@ -416,6 +426,7 @@ export class HalleyProvider {
     this.#setCanWrite(canWrite ?? true)
   }
 
+  /** Applies the broadcasts in `#inbox`, or reads the log if some may have been missed. */
   async #pull(room: Room): Promise<void> {
     if (this.#isBehind) return this.#catchUp(room)
     const updates: Uint8Array[] = []
@@ -490,7 +501,8 @@ export class HalleyProvider {
     const [stored, lacked] = [new Y.Doc(), [] as Uint8Array[]]
     this.#apply(stored, updates)
     const displaced = this.#loaded.splice(0).filter((one) => isMissing(stored, one))
-    // A difference by state vector would always have all deletions, so it is applied to a copy.
+    // Yjs's difference by state vector always has all deletions, also those that the cluster knows.
+    // So it is applied to `stored`, whose event `update` reports only what is new.
     stored.on('update', (update: Uint8Array) => lacked.push(update))
     Y.applyUpdate(stored, Y.encodeStateAsUpdate(this.doc, Y.encodeStateVector(stored)))
     stored.destroy()
@@ -594,7 +606,10 @@ function persistently<T>(room: Room, read: () => Promise<T>): Promise<T> {
   })
 }
 
-/** Undefined if the entry has been compacted meanwhile. */
+/**
+ * The update of an entry, fetched in parts if need be. Undefined if the entry has been compacted
+ * meanwhile.
+ */
 async function updateOf(room: Room, { update }: Entry): Promise<Uint8Array | undefined> {
   if (update instanceof Uint8Array) return update
   const parts = await inWindows(update.count, (index) =>

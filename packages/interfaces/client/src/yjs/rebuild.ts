@@ -1,6 +1,7 @@
 // Builds the Y.Doc of a log (log.ts) that is too large for one event, in steps of one tick each. It
-// succeeds if the content is small enough, however long its history is. It runs in the sandbox. A
-// "struct" is Yjs's unit of content, and its "origin" is the item after which it was inserted.
+// succeeds if the content is small enough, however long its history is. It runs in the sandbox,
+// where an event (one run of a method or a timer) may read only about 1 MB. A "struct" is Yjs's
+// unit of content, and its "origin" is the item after which it was inserted.
 //
 // Two passes follow each other through the log, and each step stores where they are:
 //
@@ -39,16 +40,22 @@ interface Position {
 export interface RebuildState {
   scanned: Position
   folded: Position
+  /** The document that the fold has built so far, as one update. */
   draft: Stored
   /** The number of structs in the draft. */
   structs: number
+  /** The deletions that the scan has found, as one update. */
   deletions: Stored
-  /** Notes, as JSON. */
+  /** A `Notes`, as JSON. */
   notes: Stored
-  /** Map keys that keep their history. */
+  /** Map keys that keep their history, because their value cannot be copied (`#finish`). */
   spared: string[]
 }
 
+/**
+ * What else a step leaves for the next: the counts of `Origins`, and the map keys whose history has
+ * been shortened.
+ */
 interface Notes {
   readonly origins: ReturnType<Origins['toJSON']>
   readonly shortened: readonly string[]
@@ -61,8 +68,8 @@ export interface Built {
 }
 
 /**
- * A step builds a little more than a snapshot may have, so that a draft of that size still makes
- * progress.
+ * The most structs that one step builds, those of the draft included. It is a little more than a
+ * snapshot may have, so that a draft of that size still makes progress.
  */
 const FOLDED_STRUCTS = EVENT_STRUCTS + 3_000
 
@@ -143,6 +150,7 @@ export class Rebuild {
     return 'unfinished'
   }
 
+  /** Continues the scan. Returns how many structs and entries it has passed. */
   #scan(): number {
     const deletions = [this.#deletions]
     const count = this.#read(this.#state.scanned, SCANS_PER_FOLD * FOLDED_STRUCTS, {
@@ -153,12 +161,16 @@ export class Rebuild {
     return count
   }
 
-  /** Undefined if it has made no progress. */
+  /**
+   * Adds about `allowed` further structs to the draft, and returns the resulting document.
+   * Undefined if it has made no progress.
+   */
   #fold(allowed: number): Y.Doc | undefined {
     const [updates, writer] = [[this.#load(this.#state.draft)], new UpdateWriter()]
     const count = this.#read(this.#state.folded, allowed, {
       struct: (struct, reader) => {
-        // Yjs drops the smaller contents. A large one may be more than an event can read.
+        // A large struct that is deleted later is added without its content, which may be more than
+        // an event can read. Yjs itself drops the contents of smaller ones.
         const isSkipped = struct.to - struct.from > PART_BYTES && this.#isDeleted(struct)
         writer.add(struct, isSkipped ? reader.encodeDeleted(struct) : reader.encode(struct))
         this.#origins.count(struct.origin, -1)
@@ -174,9 +186,11 @@ export class Rebuild {
     return ranges.some((range) => range.clock <= clock && clock + length <= range.clock + range.len)
   }
 
+  /** Shortens the long histories in the draft, and stores it for the next step. */
   #keepDraft(doc: Y.Doc): void {
     const state = this.#state
-    // Structs that wait for the rest of their update may name any item.
+    // No history is shortened while structs wait for the rest of their update, because those may
+    // name any item as their origin.
     const isWhole = doc.store.pendingStructs === null
     const names = isWhole ? shortenHistories(doc, this.#origins.itemsIn(doc), state.spared) : []
     for (const name of names) this.#shortened.add(name)
@@ -256,6 +270,7 @@ export class Rebuild {
     return load(stored)
   }
 
+  /** Replaces one of the stored results of the rebuild. */
   #keep(name: 'draft' | 'deletions' | 'notes', bytes: Uint8Array): void {
     dropParts(this.#state[name])
     this.#state[name] = store(bytes)

@@ -12,14 +12,19 @@ export interface StoredParts extends Parts {
   readonly bytes: number
 }
 
+/** An update as it is stored: its bytes if it is small, or else the description of its parts. */
 export type Stored = Uint8Array | StoredParts
 
-/** One event may read 1 MiB, and change 1,000 rows. */
+/**
+ * An event (one run of a method or a timer) may read 1 MiB, and change 1,000 rows. These limits
+ * leave a margin.
+ */
 export const EVENT_BYTES = 950_000
 export const EVENT_ROWS = 900
 
 /**
- * With twice as many structs, building and encoding the document can exceed the steps of an event.
+ * The most structs (Yjs's units of content) that a snapshot may have. With twice as many, building
+ * and encoding the document can exceed the sandbox's limit on the work of one event.
  */
 export const EVENT_STRUCTS = 25_000
 
@@ -38,6 +43,7 @@ export function entriesAfter(after: string, limit: number) {
   return entries().list({ ...(after !== '' && { after }), limit })
 }
 
+/** Writes the parts of a large update, and returns what to keep in its place. */
 export function store(bytes: Uint8Array): Stored {
   if (bytes.length <= INLINE_BYTES) return bytes
   const [id, parts] = [crypto.randomUUID(), cut(bytes)]
@@ -117,7 +123,10 @@ export function structsIn(doc: Y.Doc): number {
   return [...doc.store.clients.values()].reduce((sum, { length }) => sum + length, 0)
 }
 
-/** `Y.mergeUpdates` sorts all its inputs again for each struct, so it gets a few at a time. */
+/**
+ * Merges updates into one. `Y.mergeUpdates` sorts all its inputs again for each struct, so it gets
+ * only 16 at a time.
+ */
 export function merged(updates: Uint8Array[]): Uint8Array {
   if (updates.length <= 16) return Y.mergeUpdates(updates)
   const length = Math.ceil(updates.length / 16)

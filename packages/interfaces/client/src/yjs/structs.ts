@@ -15,6 +15,7 @@ import { joined, PART_BYTES } from './protocol.ts'
 
 /** Where reading continues. It can be stored. */
 export interface Cursor {
+  /** The offset of the next byte in the update. */
   at: number
   /** What is left: clients after the current one, and structs of the current one. */
   clients: number
@@ -39,9 +40,11 @@ export interface Struct extends Id {
   readonly prefix: readonly number[]
   readonly from: number
   readonly to: number
+  /** The offset at which the struct's content begins, after its flags and origins. */
   readonly contentAt: number
 }
 
+/** The flags in a struct's first byte, and the mask for its kind. The kinds follow. */
 const [HAS_ORIGIN, HAS_RIGHT, HAS_KEY, KIND] = [0x80, 0x40, 0x20, 0x1f]
 const [GC, DELETED, JSON_VALUES, BINARY, TEXT, EMBED, FORMAT, TYPE, VALUES, DOC, SKIP] = [
   0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10
@@ -69,7 +72,10 @@ export class UpdateReader {
   readonly #parts: Uint8Array[] = []
 
   /**
-   * @param load gets a part. If it throws, reading can continue from the last copy of the cursor
+   * @param bytes the size of the update
+   * @param cursor where to continue, or null to begin at the start
+   * @param load returns the part with this index. If it throws, reading can continue from the last
+   *   copy of the cursor
    */
   constructor(bytes: number, load: (index: number) => Uint8Array, cursor: Cursor | null) {
     this.#bytes = bytes
@@ -78,7 +84,10 @@ export class UpdateReader {
     if (cursor === null) this.cursor.clients = this.#uint()
   }
 
-  /** A long text comes as several structs. Undefined when only the delete set is left. */
+  /**
+   * Reads the next struct. A long text comes as several. Undefined when only the delete set is
+   * left.
+   */
   next(): Struct | undefined {
     const { cursor } = this
     while (cursor.text === null && cursor.structs === 0) {
@@ -133,14 +142,21 @@ export class UpdateReader {
     return { ...this.#piece(head, { bytes: this.#uint(), right: encodedRight }), origin }
   }
 
-  /** As Yjs splits a struct: the origin of a piece is the end of the one before it. */
+  /**
+   * The next piece of a long text. Its origin is the end of the piece before it, as when Yjs splits
+   * a struct.
+   */
   #laterPiece(text: NonNullable<Cursor['text']>): Struct {
     const { client, clock } = this.cursor
     const flags = TEXT | HAS_ORIGIN | (text.right.length > 0 ? HAS_RIGHT : 0)
     return this.#piece([flags, ...uint(client), ...uint(clock - 1), ...text.right], text)
   }
 
-  /** The length of a text counts UTF-16 code units, and its bytes are UTF-8. */
+  /**
+   * Reads one piece of a text, which ends between two characters. Its bytes are UTF-8, but its
+   * `length` counts UTF-16 code units, as Yjs does.
+   * @param head the encoded flags and origins of the piece
+   */
   #piece(head: readonly number[], { bytes, right }: NonNullable<Cursor['text']>): Struct {
     const { cursor } = this
     const { client, clock, at: from } = cursor
@@ -270,6 +286,7 @@ export class UpdateWriter {
   }
 }
 
+/** Encodes a number as an unsigned varint. */
 function uint(number: number): number[] {
   return number < 128 ? [number] : [128 + (number % 128), ...uint(Math.floor(number / 128))]
 }

@@ -2,7 +2,8 @@
 // store. They are sent as one update, which is uploaded in parts if it is large.
 //
 // Yjs applies no edit of a client before its earlier ones, so a refused update holds back all later
-// edits. Two things limit the harm:
+// edits. The document's class in the cluster (document.ts) may refuse one in its `onEdit`, for
+// example. Two things limit the harm:
 //
 // - What the user deletes or undoes afterwards is taken out of the update, which the class may then
 //   accept.
@@ -22,7 +23,7 @@ interface Upload {
   readonly id: string
   readonly update: Uint8Array
   readonly startMs: number
-  /** The parts that the class has. */
+  /** How many parts the document's class has received. */
   sent: number
 }
 
@@ -38,14 +39,14 @@ const UPDATES = 100
  */
 const SOON = { share: 0.9, bytes: 1_000 }
 
-/** Otherwise its attempts use at most this many bytes a millisecond. */
+/** Any other refused update is retried at no more than this many bytes a millisecond. */
 const RETRY_RATE = 4
 
 export class Unsent {
-  /** The id of the last upload, which need not be read back. */
+  /** The id of the last upload. The provider does not fetch its parts when it is broadcast. */
   lastUpload = ''
   readonly #doc: Y.Doc
-  /** The upload is sent before the updates. */
+  /** A large update that is being sent in parts. It is finished before `#updates` are sent. */
   #upload: Upload | undefined
   #updates: Uint8Array[] = []
   /** The size of the last attempt. */
@@ -86,6 +87,7 @@ export class Unsent {
     this.#mayShrink ||= hasDeletions
   }
 
+  /** Replaces all that is queued, and abandons the upload. */
   replace(updates: Uint8Array[]): void {
     this.#upload = undefined
     this.#updates = updates
@@ -113,13 +115,13 @@ export class Unsent {
   }
 
   /**
-   * After a refusal: takes out what has been deleted. Returns whether that is worth an attempt at
-   * once.
+   * After a refusal: takes the content that the user has deleted since out of the queued edits.
+   * Returns whether they have shrunk enough to be sent again at once.
    */
   shrink(): boolean {
     const upload = this.#upload
-    // Later edits may make an upload acceptable without making it smaller. Taking them in restarts
-    // it, so RETRY_RATE limits how often that is due.
+    // Later edits may make an upload acceptable without making it smaller. Merging them into the
+    // upload restarts it from its first part, so RETRY_RATE limits how often that is due.
     const isDue =
       upload === undefined || (steadyMs() - upload.startMs) * RETRY_RATE > upload.update.length
     const hasLaterEdits = upload !== undefined && this.#updates.length > 0
@@ -131,6 +133,7 @@ export class Unsent {
     return isSmaller
   }
 
+  /** Sends the remaining parts of the upload, and completes it. */
   async #continue(call: Calls, upload: Upload): Promise<unknown> {
     const { id, update, sent } = upload
     const allowed = UPLOAD_PARTS * PART_BYTES
@@ -159,12 +162,13 @@ export class Unsent {
 function withoutDeleted(update: Uint8Array, doc: Y.Doc): Uint8Array {
   const copy = new Y.Doc()
   Y.applyUpdate(copy, Y.encodeStateAsUpdate(doc))
-  // What waits for a missing update would be part of each difference.
+  // Structs and deletions that wait for a missing update are dropped, because Yjs would add them to
+  // each difference.
   copy.store.pendingStructs = copy.store.pendingDs = null
   const all = Y.encodeStateVector(copy)
   const known = new Map([...Y.decodeStateVector(all), ...Y.parseUpdateMeta(update).from])
-  // Yjs ends each difference with all deletions of the document. The update's own take their place,
-  // because `onEdit` sees them.
+  // Yjs ends each difference with all deletions of the document. They are replaced with the
+  // update's own deletions, because the class's `onEdit` must see only those.
   const [difference, allDeletions] = [Y.encodeStateVector(known), all].map((vector) =>
     Y.encodeStateAsUpdate(copy, vector)
   ) as [Uint8Array, Uint8Array]
