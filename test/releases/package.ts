@@ -34,8 +34,8 @@ const NATIVE = ['esbuild', 'lmdb', 'udx-native'] as const
 const LIMIT_MS = 20 * 60_000
 
 /**
- * That of a user, who has none of the checkout's programs, and has made no choice of a compile
- * cache.
+ * The environment of a user, who has none of the checkout's programs, and has made no choice of a
+ * compile cache.
  */
 const ENVIRONMENT = {
   ...process.env,

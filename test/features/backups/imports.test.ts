@@ -1,3 +1,5 @@
+// Tests which modules are loaded when a program imports the library. exports.test.ts tests the
+// import of exported objects.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { test } from 'node:test'

@@ -164,7 +164,7 @@ test('a cache is loaded with an allowance of its own, and in an always-writable 
       [1, 2]
     ]
   )
-  // The allowance is no higher than the limits of the class.
+  // The instructions that are allowed for loading a cache are no more than the class's limit.
   const limited = node.object<{ spinTwice(): void; loadTwo(): void }>('ordered', 't')
   await assert.rejects(limited.spinTwice(), { code: 'INSTRUCTIONS_EXCEEDED' })
   await assert.rejects(limited.loadTwo(), {

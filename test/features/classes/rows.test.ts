@@ -199,7 +199,7 @@ test('an always-writable object is told that it has no rows', async () => {
 test('an object pays for the rows that it touches, not for those that it has', async () => {
   await using world = await start()
   const { network, a, run } = world
-  // Deployed code has no budget to pay from.
+  // The object is created again with a put, because deployed code is not charged to a budget.
   await a.ordered.delete('shelf')
   await a.ordered.put('shelf', { code: shelf('') })
   const priceOf = async (call: Value[]) => {

@@ -1,5 +1,6 @@
-// Idle instances get the latest version of their class, however they have arrived. No test here
-// calls one after the deploy.
+// Tests sweeps, the background passes that upgrade idle instances to the latest version of their
+// class. They must reach every instance, however it came into the cluster. No test here calls an
+// instance after the deploy, since that would upgrade it too.
 
 import assert from 'node:assert/strict'
 import { Readable } from 'node:stream'

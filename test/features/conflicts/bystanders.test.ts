@@ -1,5 +1,6 @@
-// What only stands by does not change the outcome: ticks on the other side of a partition, an
-// outranked rival, and refused requests.
+// Events that only stand by must not change how an object's versions are merged: ticks of its
+// timers on the other side of a partition, a rival object under the same key that has lost to it,
+// and refused requests.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
@@ -214,7 +215,7 @@ test('refused puts use up the budget of their sender, not that of the object', a
   const send = (user: string) => second.as(user).put('note', { value: user, update: true })
   const refused = () => send('ben').catch((error) => error)
   let failure = await refused()
-  // Each home has a budget, and takes over from the one before.
+  // Each home has its own budget, and coordinates once that of the home before it is used up.
   for (let left = 5_000; left > 0 && failure.code === 'REFUSED'; left--) failure = await refused()
   assert.deepEqual([failure.code, failure.details.payer], ['BUDGET_EXCEEDED', 'sender'])
   await send('ann')

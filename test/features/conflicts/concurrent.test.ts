@@ -13,8 +13,8 @@ interface Answer {
 const MERGE = `onMerge(all) { this.marks = [...new Set(all.flatMap(({ state }) => state.marks))].sort() }`
 
 /**
- * The timer `end` deletes the object, `first` sets the timer `second`, and each but `idle` leaves
- * its name as a mark.
+ * The timer `end` deletes the object, and `first` sets the timer `second`. Each timer but `idle`
+ * adds its name to `marks`, the list that shows which events have taken effect.
  */
 const code = (release: number, ...more: string[]) => `export default {
   marks: [],
@@ -40,7 +40,7 @@ async function objectWith(source: string, options = {}) {
   await k.left.put('k', { code: source, ...options })
   return {
     ...k,
-    /** The tests of this file count on two minutes. */
+    /** Ends the partition. The times in this file's tests assume that this takes two minutes. */
     async heal() {
       await k.heal()
       await k.network.advance('1m')

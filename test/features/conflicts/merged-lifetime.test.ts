@@ -1,4 +1,5 @@
-// The lifetime of an object whose sides have asked for different ones.
+// The lifetime of an object after a partition, if the two sides of the partition have asked for
+// different lifetimes.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { classCode } from '../../support/class-code.ts'

@@ -1,4 +1,5 @@
-// Timers that follow from an object's state, when that state is merged.
+// An object sets its timers according to its state. These tests check the timers after that state
+// was changed on both sides of a partition, and merged.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { send, twoSides } from '../../support/two-sides.ts'
@@ -209,7 +210,7 @@ describe('a timer that has run only on the other side', () => {
     assert.deepEqual(await k.answers(), [['a', 'b']])
   })
 
-  /** The timer `flush` stays out of the way. */
+  /** A queue whose timer `flush` is due only after a day, and so does not fire in a test. */
   const slow = (inTimer = '', inMerge = '') => queue({ timer: `{ after: '1d' }`, inTimer, inMerge })
   const ONCE = { once: { after: '1m' } }
   const ONCE_AND_LATE = { ...ONCE, late: { after: '3m' } }

@@ -1,4 +1,5 @@
-// The onUpgrade of a write that has missed a deploy. concurrent.test.ts has the upgrades that fail.
+// A write on one side of a partition misses a deploy on the other side. When the sides meet, the
+// new code's onUpgrade runs for that write. concurrent.test.ts has the upgrades that fail.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { send, twoSides } from '../../support/two-sides.ts'

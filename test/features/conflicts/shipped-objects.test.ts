@@ -178,7 +178,8 @@ const SHIPPED: Readonly<Record<string, Shipped>> = {
     },
     expected: { contacts: BOTH, outlivesPhones: false }
   },
-  // These two forget the details, and count on, so that each proxy drops all its copies.
+  // The merges of these two objects forget which pages have changed, but raise the count. Each
+  // proxy then drops all its copies.
   [`${SERVERS}/web-cache/changes.aso.ts`]: {
     write: ({ put, name }) => put({ pages: [name] }),
     expected: { count: 2, recent: [] }
@@ -260,7 +261,7 @@ const SHIPPED: Readonly<Record<string, Shipped>> = {
 
 /**
  * The other files of objects, and why they need no row. Comet's programs are in
- * comet/churn.test.ts.
+ * test/papers/comet/churn.test.ts.
  */
 const OTHERS: Readonly<Record<string, string>> = {
   'examples/greeting/greeting.aso.js': 'changes only local',

@@ -1,5 +1,6 @@
-// A stuck object shows in its log, in an inspection and in the health, and its remedy ends that.
-// What is resolved at once shows nowhere.
+// An object is stuck if nothing merges its versions, if their merge fails, or if a due timer cannot
+// run. That shows in its log, in an inspection and in the node's health, until the advised remedy
+// is applied. A conflict that is resolved at once shows nowhere.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { createOperatorKey, type PutOptions } from 'halley'

@@ -1,5 +1,10 @@
-// What the types of an object cannot merge is a conflict: its undeclared state, and some upgrades.
-// A restore is a new write.
+// A merge of an object with crdt fields is exact, or does not happen: if the fields' types cannot
+// combine two concurrent versions without losing a change, the versions stay as a conflict. That
+// concerns undeclared state (fields without a crdt type), and some upgrades. A restore (an import
+// of an earlier export) counts as a new write.
+//
+// The "sides" are two nodes that both write during a partition (sides.ts). The tests check the list
+// of answers after the partition has healed: one answer is a merge, and two are a conflict.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import type { TestNode } from '../../../packages/measuring/testing/src/index.ts'
@@ -11,6 +16,7 @@ describe('undeclared state', () => {
   const [COUNT, A, B, DROP] = ['this.count++', 'this.a++', 'this.b++', 'delete this.b']
   const state = (count: number, a: number, b: number) => ({ count, a, b })
 
+  // Each row: the test's name, the statements that each side runs, and the expected answers.
   for (const [name, left, right, expected] of [
     ["keeps the left side's change", `${COUNT}; ${A}`, COUNT, [state(2, 1, 0)]],
     ["keeps the right side's change", COUNT, `${COUNT}; ${A}`, [state(2, 1, 0)]],
@@ -49,6 +55,8 @@ describe('undeclared state', () => {
     assert.deepEqual(await sides.answers(), [state(1, 1, 0)])
   })
 
+  // The history is the record of which side has changed what. Without it, the merge after the
+  // export and import could not add up both counts, and keep both `a` and `b`.
   test('keeps its history through the restore of a conflict', async () => {
     const [left, right] = [`${COUNT}; ${A}`, `${COUNT}; ${B}`]
     await using sides = await twoSides(objectWith(fields, [left, right]))
@@ -70,6 +78,8 @@ describe('undeclared state', () => {
     assert.equal((await sides.answers()).length, 2)
   })
 
+  // Each row: the test's name, the statement that both sides run, the body of a timer that then
+  // fires on both sides, and the expected answers.
   for (const [name, action, tick, expected] of [
     ['is no conflict if the same tick has changed it alike', COUNT, A, [state(2, 1, 0)]],
     [
@@ -141,7 +151,13 @@ describe('undeclared state', () => {
 describe('if both sides have written, and one has deployed', () => {
   const [FIELDS, COUNT] = ["count: crdt.counter(), title: 'a'", 'this.count++']
 
-  /** Each side counts once before the deploy, so their values are equal. */
+  /**
+   * Both sides count, and then the left one deploys new code. Returns the answers after the
+   * healing. By default each side counts once, so their values are equal.
+   * @param fields the fields of the new code
+   * @param upgrade the body of its onUpgrade, if it has one
+   * @param options `before`: the fields of the old code. `right`: what the right side does
+   */
   async function deployed(
     fields: string,
     upgrade?: string,
@@ -168,6 +184,8 @@ describe('if both sides have written, and one has deployed', () => {
       [{ count: 2, name: 'a' }]
     ))
 
+  // Each row has a name for what the deploy introduces, and then the arguments of `deployed`. In
+  // the last row, the old code has no crdt field, so the deploy gives the object its first types.
   for (const [name, ...terms] of [
     ['a total', FIELDS, 'this.total = old.count', { right: `${COUNT}; ${COUNT}` }],
     [
@@ -206,6 +224,10 @@ describe('a restore', () => {
     TITLE
   ])
 
+  /**
+   * Exports the filled object, and empties it. During a partition, the left side restores the
+   * export, and the right side runs `onRight`. Returns the answers after the healing.
+   */
   async function restored(
     onRight: (node: TestNode, restore: () => Promise<unknown>) => Promise<unknown>
   ) {

@@ -1,4 +1,5 @@
-// Classes as they are stored: compiled and exported, with the bundles of that time.
+// Classes as a cluster has stored them: compiled and exported, and recorded in the archive beside
+// this file. The tests in this folder use them to check how stored code behaves.
 import { readFileSync } from 'node:fs'
 import { gunzipSync } from 'node:zlib'
 import type { ExportedVersion } from '@halley/local-client'

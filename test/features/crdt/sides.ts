@@ -1,5 +1,6 @@
-// An object with crdt fields on two nodes (support/two-sides.ts). A put names one of its actions,
-// which are statements that a test writes.
+// Helpers for the tests in this folder: an object with crdt fields on two nodes, the left and the
+// right "side" of a partition (test/support/two-sides.ts). A put names one of the object's actions.
+// An action is a statement that the test writes, such as `this.count++`.
 import type { TestNetworkOptions, TestNode } from '../../../packages/measuring/testing/src/index.ts'
 import { twoSides } from '../../support/two-sides.ts'
 

@@ -127,8 +127,8 @@ const CASES: Record<
     'this.x.clear(); this.x.set("a", 10)',
     new Map([['a', 11]])
   ],
-  // The left side has counted the first three, so these two cases are the two results of Riak's
-  // anomaly.
+  // The left side has made the first count, of 3. In Riak, the result would be 5 or 2, depending on
+  // which node takes the later increment. Here both cases give 2.
   'a removal undoes only the counts that it has seen': [
     CART,
     'this.x.set("a", 3)',

@@ -1,4 +1,7 @@
-// Objects that burn CPU in each of their events, within the limits of each: with the real sandbox.
+// Objects that burn CPU in every event, while each event stays within its own limits. Budgets have
+// to throttle them: that of the object, that of its `owner` (here: the caller that has put its
+// code), and the share of the node's time that all handlers get together. The sandbox is the real
+// one.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
@@ -8,7 +11,9 @@ import { clusters, createCluster } from '../../support/memory-cluster.ts'
 
 const cluster = clusters()
 
-/** Backtracks until its steps are used up: some 8 ms by what is charged for them. */
+/**
+ * A regular expression that backtracks until its steps are used up. Each get is charged about 8 ms.
+ */
 const BURNER = `export default { onGet () { return /(a+)+b/.test('${'a'.repeat(40)}') } }`
 
 const NEIGHBOUR = 'export default { gets: 0, onGet () { return ++this.gets } }'
@@ -23,8 +28,8 @@ async function codeOf(asked: Promise<unknown>): Promise<string> {
 }
 
 /**
- * Loading the code takes of the node's share too, and more of it on a busy machine: then the put is
- * refused for a while.
+ * Puts code, and retries while the node is BUSY. Loading the code counts against the node's share
+ * too, and takes longer on a busy machine.
  */
 async function store(client: Client, key: string, code: string): Promise<void> {
   for (;;) {
@@ -35,7 +40,10 @@ async function store(client: Client, key: string, code: string): Promise<void> {
   }
 }
 
-/** The share of a node is of measured time: on a busy machine it would be what refuses. */
+/**
+ * A `handlerPercent` so high that the node's share never refuses a request. That share counts
+ * measured time, so on a busy machine it would run out before the budget under test.
+ */
 const SHARED = 1_000
 
 test('an object that burns CPU in each get is throttled, and its neighbours are served', async (t) => {
@@ -50,7 +58,7 @@ test('an object that burns CPU in each get is throttled, and its neighbours are 
   const ran = burnt.filter((code) => code === 'STEPS_EXCEEDED').length
   const refused = burnt.filter((code) => code === 'BUDGET_EXCEEDED').length
   assert.equal(ran + refused, burnt.length, burnt.join())
-  // Ten empty the bucket; what fills it meanwhile is worth one in six seconds.
+  // Ten gets use up the budget of 80 ms. It refills by one get every six seconds.
   assert.ok(ran >= 10 && ran <= 20, `${ran} ran`)
   const { cpuMicros } = (await client.inspect('burner')).spent
   assert.ok(cpuMicros.spent >= 80_000 && cpuMicros.allowed === 80_000 && cpuMicros.waitMs > 0)
@@ -67,7 +75,7 @@ test('one that burns CPU under many keys runs into the budget of its owner; othe
   const burnt: string[] = []
   for (const key of [...keys, ...keys]) burnt.push(await codeOf(other.get(key)))
   const ran = burnt.filter((code) => code === 'STEPS_EXCEEDED').length
-  // Each of the three nodes keeps books of its own.
+  // Each of the three nodes has a budget of its own.
   assert.ok(ran < 3 * 20, `${ran} ran`)
   assert.ok(burnt.slice(-10).includes('BUDGET_EXCEEDED'), burnt.join())
   assert.equal((await other.get('neighbour')).value, 1)
@@ -120,7 +128,8 @@ test('a flood of hostile objects takes no more of the workers, by their own cloc
   }
   const [before, refused] = [taken, await Promise.all([0, 1, 2].map(flood))]
   const elapsedMs = performance.now() - begun
-  // What a full bucket holds, what fills it, and what each of three that run at once may overdraw.
+  // In microseconds: the full share at the start, its refill meanwhile, and an overdraft of one
+  // event for each of the three floods.
   const allowed = 40 * (1_000 + 0.9 * elapsedMs) + 3 * dearest
   assert.ok(
     taken - before <= allowed,
@@ -129,7 +138,7 @@ test('a flood of hostile objects takes no more of the workers, by their own cloc
   assert.ok(refused.every((count) => count > 0))
 })
 
-/** What computes, backtracks, takes strings apart, sorts, and fills the memory. */
+/** Objects that loop, backtrack, split strings, sort, and fill the memory. */
 const HOSTILE = [
   'for (;;) {}',
   `/(a+)+b/.test('${'a'.repeat(40)}')`,

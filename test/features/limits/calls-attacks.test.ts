@@ -1,6 +1,6 @@
-// Objects that would spread, multiply or never end by talking to others: each fizzles out within
-// its budget, and the counts show how far it came. What is attacked with capabilities is in
-// replies.test.ts.
+// Objects that try to spread, multiply or run forever by calling other objects. Each has to stop
+// within its budget, and the nodes' counters show how far it got. ../objects/replies.test.ts has
+// the attacks with capabilities.
 import assert from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
@@ -11,7 +11,7 @@ import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { type Cluster, createCluster } from '../../support/memory-cluster.ts'
 
 const NODES = 4
-/** Of one object at one node in the time of a test. */
+/** How many operations one object may ask for at one node during a test. */
 const BUDGET = 20
 
 const OPERATOR = createOperatorKey()
@@ -30,6 +30,7 @@ function cluster(t: TestContext, tuning = {}): Cluster {
   return net
 }
 
+/** The sums of these counters over all nodes. */
 function counted({ member }: Cluster, ...names: NodeCount[]): number[] {
   return names.map((name) =>
     Array.from({ length: NODES }, (_, at) => member(at).node.counts[name]).reduce(
@@ -44,7 +45,7 @@ function invocations({ member }: Cluster): number {
   )
 }
 
-/** When nothing that was begun continues any more. */
+/** Waits until no node has work in progress. */
 async function idle({ member }: Cluster): Promise<void> {
   const end = performance.now() + 60_000
   const turns = () => Array.from({ length: NODES }, (_, at) => member(at).node.load.turns)
@@ -108,8 +109,8 @@ test('an amplifier asks as many nodes as its budget has operations, and those no
     'callsOverspent'
   )
   const ran = invocations(net) - before
-  // Three nodes a time, as often as that fits into 20; each asked once, and refused when it would
-  // ask on.
+  // Each call asks three nodes, and calls are made until the budget of 20 is used up. The handler
+  // runs once at each node that is asked, and its own calls there are refused.
   assert.ok(calls <= BUDGET)
   assert.ok(ran <= 5 + BUDGET)
   assert.ok(refused > 0 && overspent > 0)
@@ -136,7 +137,7 @@ test('a tree of signed objects, each asking two others, stays within the budgets
   await idle(net)
   const [calls = 0] = counted(net, 'calls')
   const ran = invocations(net) - before
-  // Unbounded, it would be 4,095.
+  // Without budgets, the tree would have 4,095 invocations.
   assert.ok(ran > 1 && ran <= 1 + 12 * BUDGET, `${ran} invocations`)
   t.diagnostic(`one get: ${calls} calls made, ${ran} invocations of 4,095`)
 })
@@ -155,7 +156,8 @@ test('a pair that plays ping-pong ends after eight balls', async (t) => {
   await client.get('ping').catch(() => {})
   await idle(net)
   const ran = invocations(net) - before
-  // Each waits for the other until its time is over; what then continues is one deeper.
+  // Each object waits for the other until its call times out. The call that runs then is one level
+  // deeper, so CALL_DEPTH ends the game.
   assert.ok(ran > 1 && ran <= 1 + CALL_DEPTH, `${ran} invocations`)
   const [calls = 0] = counted(net, 'calls')
   assert.ok(calls <= CALL_DEPTH)

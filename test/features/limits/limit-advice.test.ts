@@ -1,5 +1,5 @@
-// Each test reaches a limit, and then does what its error advises. repair.test.ts does that for the
-// siblings of objects with code.
+// Each test reaches a limit, and then does what its error advises. ../conflicts/repair.test.ts does
+// that for the siblings of objects with code.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Value } from '@halley/model'

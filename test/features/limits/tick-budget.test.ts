@@ -1,4 +1,5 @@
-// A tick is charged for the copies that it sends, but not for their histories.
+// A timer's tick is charged for the bytes of the copies that it sends to replicas. The history in
+// those copies, such as the record of timers that have ended, is not charged.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'

@@ -165,7 +165,8 @@ for (const isOrdered of [false, true])
       const [own] = (await author.inspect('k')).versions
       assert.deepEqual([own?.timers?.[0]?.name, own?.timerFailures?.[0]?.timer], [SECRET, SECRET])
       await stranger.get('k')
-      // A gateway would show the answer to whoever has signed.
+      // Even the creator's node hides the names if another key has signed the request, because a
+      // gateway would pass the answer on to that signer.
       for (const inspection of [await stranger.inspect('k'), await author.inspect('k', asBen)]) {
         assert.equal(inspection.versions[0]?.timers?.[0]?.name, '(hidden 1)')
         assert.doesNotMatch(JSON.stringify([inspection, stranger.logs('k')]), new RegExp(SECRET))

@@ -1,5 +1,5 @@
-// What a delete tells the object that it is about, and deletes by the handlers of others; with the
-// real sandbox over the memory twins.
+// Tests the payload that a delete gives to onDelete, and deletes that the handlers of other objects
+// make. The real sandbox runs on nodes whose network and storage are in memory.
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { createOperatorKey, Operators, signCode } from '@halley/local-client'

@@ -1,4 +1,5 @@
-// Handlers that ask something of the network, with the real sandbox over the memory twins.
+// Tests handlers that call the network, as with `comet.lookup` and `comet.get`. The real sandbox
+// runs on nodes whose network and storage are in memory.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { createSandbox, type Sandbox } from '@halley/sandbox'

@@ -1,4 +1,5 @@
-// Clients that are answered later, by capabilities: with the real sandbox over the memory twins.
+// Tests deferred replies: a handler keeps a waiting client's capability, and answers it later with
+// `comet.reply`. The real sandbox runs on nodes whose network and storage are in memory.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import type { NodeCount } from '@halley/node/cores'

@@ -1,5 +1,5 @@
-// Code that an operator has signed may address other keys; with the real sandbox over the memory
-// twins.
+// Code that an operator has signed may address other keys than its own. The real sandbox runs on
+// nodes whose network and storage are in memory.
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { createOperatorKey, Operators, signCode } from '@halley/local-client'

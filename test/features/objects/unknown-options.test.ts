@@ -1,4 +1,5 @@
-// The entry points beside a node and a client refuse an option that they lack.
+// The package's other entry points, such as `readObject` and `serveSteps`, refuse an unknown
+// option, as nodes and clients do.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createMainline } from '../../../packages/dht/mainline/src/bittorrent.ts'

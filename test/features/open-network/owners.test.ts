@@ -90,7 +90,8 @@ test('a modified node that is no replica can change neither the catalog nor the 
   await using network = await createTestNetwork({ nodes: 3, open: true })
   const [own] = network.nodes as [TestNode]
   const other = await network.join({ visitor: true })
-  // The owner's own commands pass the same guard, and show the node's client for reserved keys.
+  // The owner's own commands pass the same guard. Spying on their puts also gives the test the
+  // node's internal client for reserved keys.
   const puts = t.mock.method(Client.prototype, 'put')
   await other.classes.deploy('notes', { code: second, ...asAnn })
   const raw = puts.mock.calls.find(({ arguments: [key] }) => key === CATALOG)?.this as Client
@@ -177,7 +178,7 @@ test('a node that is no replica imports instances under free keys only for their
   const importersClient = restores.mock.calls.at(-1)?.this
   await liar.ordered.import('free', [{ value: 1 }])
   assert.equal(await forge(restores.mock.calls.at(-1)?.this), 'NOT_OWNER')
-  // Nor among the always-writable objects.
+  // The node's client for always-writable objects cannot forge the instance either.
   await liar.put('free', { value: 1 })
   assert.equal(await forge(puts.mock.calls.at(-1)?.this), 'NOT_OWNER')
   await network.advance('5m')

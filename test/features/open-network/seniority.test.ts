@@ -31,13 +31,17 @@ type Put = Parameters<TestNode['put']>[1]
 interface Contest {
   readonly mine?: Put
   readonly theirs?: Put
-  /** The place of the rival's node among the key's homes. Default: it is none. */
+  /** The place of the rival's node among the key's homes. Default: it is not a home. */
   readonly rank?: number
   readonly clockAheadMs?: number
   /** The time that passes after the partition. Default: enough for all copies to meet. */
   readonly healedMs?: number
 }
 
+/**
+ * The first node (`owner`) and a node that is cut off (`laptop`) each create an object under the
+ * same key: `mine` and `theirs`. Then the partition heals.
+ */
 async function contest(network: TestNetwork, terms: Contest = {}) {
   const { mine = { code: MINE }, theirs = { code: THEIRS }, rank = -1, clockAheadMs = 0 } = terms
   const [owner, laptop] = [network.nodes[0]!, await network.join({ clockAheadMs })]
@@ -50,7 +54,7 @@ async function contest(network: TestNetwork, terms: Contest = {}) {
   await network.advance('90s')
   await owner.put(key, mine)
   await laptop.put(key, { r: 1, w: 1, ...theirs })
-  // More writes give the rival the later dot.
+  // More writes give the rival's version the higher counter (its dot).
   for (const payload of ['a', 'b', 'c']) await laptop.get(key, { payload })
   network.heal()
   await network.advance(terms.healedMs ?? 120_000)

@@ -73,7 +73,8 @@ test('nodes that stop hand over what was written while they were homes, in turn 
 })
 
 test('a newcomer to an established network serves at once, and stores after its probation', async (t) => {
-  // The others tell newcomers to wait almost at once. How long is the newcomer's own setting.
+  // With this setting, the network puts newcomers on probation almost from its start. How long a
+  // probation lasts is the newcomer's own setting.
   const start = openNetwork(t, { probationMs: 5 })
   const data = temporaryFolder(t)
   const homes = [await start(), await start(), await start({ data })] as [

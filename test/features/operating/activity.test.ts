@@ -1,4 +1,5 @@
-// What wakes the health checks of a real node. at-rest.test.ts tests how they rest.
+// Tests which inputs wake the health checks of an idle node.
+// packages/node/node/test/driver/at-rest.test.ts tests that they pause while it is idle.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createNode } from '../../../packages/interfaces/library/src/index.ts'

@@ -1,4 +1,4 @@
-// What a node remembers of where others are.
+// Tests the address book, in which a node stores the addresses of its peers, and its own ports.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createMemoryStorage, openLmdbStorage, type Storage } from '@halley/storage'

@@ -1,5 +1,5 @@
-// Every name that a node can count is counted by somebody, belongs to one part, and is told from
-// the start.
+// Tests the table of a node's counters. Each counter is incremented somewhere in the source,
+// belongs to one part of the node, and is reported from the node's start.
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

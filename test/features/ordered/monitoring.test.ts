@@ -101,7 +101,7 @@ test('each call that fails counts once, also if it fails before it finds its cla
   const before = counts()
   await assert.rejects(node.classes.call('missing', 'one', 'add'), { code: 'CLASS_UNKNOWN' })
   await nodes.stop('bc')
-  // The lease on the catalog ends meanwhile.
+  // The node's lease on the catalog of classes expires during these calls.
   for (let call = 0; call < 6; call++)
     await assert.rejects(node.classes.call('counter', 'one', 'add'))
   assert.deepEqual(

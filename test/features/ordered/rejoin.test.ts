@@ -1,5 +1,5 @@
-// A second cluster is founded at the address of another's first node, and stores data before a node
-// of that one comes by.
+// A second cluster is founded at the address of an earlier cluster's first node, and stores data.
+// Then a node of the earlier cluster connects to that address. The two clusters must stay apart.
 import assert from 'node:assert/strict'
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'

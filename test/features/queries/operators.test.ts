@@ -1,4 +1,5 @@
-// An operator of a query counts only where the class's source spells it.
+// An operator of a query, such as `{ gte: 'b' }`, works only if it is written in the class's
+// source. So a caller's argument cannot turn a comparison for equality into a range.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Value } from '@halley/model'

@@ -1,5 +1,5 @@
 // A cluster's first node has lost its folder, and its program makes requests before a node of that
-// cluster comes by. None of them is an acknowledged write.
+// cluster connects to it. None of these requests is an acknowledged write.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createUser, ownedKeys } from '@halley/client'

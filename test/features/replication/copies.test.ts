@@ -6,7 +6,7 @@ import {
   type TestNetwork
 } from '../../../packages/measuring/testing/src/index.ts'
 
-// The program of Comet's replication, but for its language.
+// The replication program of the Comet paper, translated to JavaScript.
 const REPLICATING = `export default {
   text: 'one',
   choose (neighbors) { return neighbors.map(({ id }) => id) },

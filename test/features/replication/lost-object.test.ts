@@ -1,3 +1,5 @@
+// A node warns when the only copy of an object is damaged, and stops warning once the object has
+// been imported again.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SortedMap } from '@halley/basics'

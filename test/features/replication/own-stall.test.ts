@@ -1,3 +1,4 @@
+// A node whose own thread was blocked must not blame the peer whose answer it reads late.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Nodes } from '../../support/ordered-nodes.ts'

@@ -20,7 +20,7 @@ before(async () => {
 
 after(() => rm(folder, { recursive: true, force: true }))
 
-/** Sooner than in earnest, so that tests need not wait. */
+/** Shorter intervals than the defaults, so that tests need not wait. */
 const TUNING = { gossipEveryMs: 100, sweepEveryMs: 500, partitions: 64 }
 
 /** Each is stopped at the end of its test. */

@@ -1,5 +1,5 @@
-// A home that the overlay forgets is replaced at once. So a cluster remembers a silent node for as
-// long as it waits for it.
+// A silent home of a key is replaced by a stand-in only after `standInAfterMs`, but at once if the
+// overlay forgets it. So a cluster has to remember a silent node for at least that long.
 import assert from 'node:assert/strict'
 import { createServer } from 'node:net'
 import test from 'node:test'

@@ -15,7 +15,10 @@ const code = await readObject(`${import.meta.dirname}/../../support/board.ts`)
 
 const codeWithGrace = await readObject(`${import.meta.dirname}/../../support/patient-board.ts`)
 
-/** After `missed`, the client reads how much has been said. */
+/**
+ * An event that a client has heard. After a report of missed events, the client instead reads how
+ * many things have been said (`read`).
+ */
 type Heard = { readonly number: number; readonly text?: string } | { read?: number }
 
 interface User {

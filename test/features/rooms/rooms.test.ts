@@ -616,7 +616,7 @@ test('a grace period keeps the seat, and ends with a return, a disconnect or its
   await guest.leave()
   await news()
 
-  // Whoever is next at the same client is no successor.
+  // Another caller who joins at the same client does not count as the successor of the lost user.
   const next = a.classes.join('hall', 'h', { replaces: await vanish('cyd') }, () => {})
   await network.advance('1s')
   assert.deepEqual(await news(), [

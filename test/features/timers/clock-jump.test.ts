@@ -40,7 +40,7 @@ test('a newcomer reads what is there, and survivors answer, after jumps of the c
     jump(minutes)
     const newcomer = await join()
     await readAll(newcomer)
-    // The one that it came through goes, so that it has to know the others.
+    // The node through which the newcomer has joined stops, so the newcomer has to know the others.
     await nodes.shift()?.stop()
     for (const survivor of nodes) await readAll(survivor)
   }
@@ -71,7 +71,8 @@ test('a jump that all clocks make destroys no live value, even across a restart'
   await stop()
   jump(10)
   const after = await start()
-  // What was written after the jump shrinks on time, which shows that both nodes have swept.
+  // The value that was written after the jump expires, and its copies shrink. That shows that both
+  // nodes have swept their expired values.
   await eventually(async () => {
     for (const node of nodes) assert.ok((await node.status()).counters.copiesShrunk! > 0)
   })

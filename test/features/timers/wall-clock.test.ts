@@ -1,5 +1,5 @@
-// The machine's clock is set, or the machine has slept: what objects see and are told goes by the
-// clock at once. A process that was paused notices it.
+// When the machine's clock is set, or the machine has slept, the time that objects see follows the
+// new clock at once. A process that was paused notices that.
 import '../../support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -30,7 +30,7 @@ test('dates, lifetimes and timers follow the wall clock while the node runs', as
   assert.equal((await node.get('long')).found, true)
   await until(async () => (await node.get('timer')).value === 1, 'the timer was due six hours ago')
 
-  // Written by a clock that is eight hours ahead, and corrected then.
+  // This object is written while the clock is eight hours ahead. The clock is then set back.
   const beat = `export default { ticks: 0, onTimer () { this.ticks++ }, onGet () { return this.ticks },
     onPut () { comet.setTimer('beat', { every: 1000 }) } }`
   await node.put('beat', { code: beat })

@@ -1,3 +1,4 @@
+// Tests `JoiningTopics`, which loads the code of swarms only at the first `topics.join`.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import type { Topics } from '../../../packages/interfaces/library/src/index.ts'

@@ -140,7 +140,7 @@ test('two topics of one pair have separate sockets, and leaving one keeps the ot
 
 test('a peer that restarts replaces its half-dead socket, which closes first', async (t) => {
   const { network, join, ann, ben, eve } = await start(t)
-  // The one with the smaller id, and the one with the larger.
+  // Of the two peers that restart, one has a smaller id than the peer that stays, and one a larger.
   const [stays, restarting] = [await join(ben), [ann, eve]]
   for (const node of restarting) {
     await join(node, { refuse: (id) => id !== ben.id })

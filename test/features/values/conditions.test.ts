@@ -1,5 +1,5 @@
-// Puts and deletes on conditions, by the library: nodes with real cores, over the memory twins of
-// network and storage.
+// Tests conditional puts and deletes through the library, on nodes whose network and storage are in
+// memory.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { clusters } from '../../support/memory-cluster.ts'
@@ -63,7 +63,8 @@ describe('a node that takes another one for down', () => {
         ...(await client.inspect(`k${at}`))
       }))
     )
-    // Where this node comes last, so that the other two know better.
+    // A key for which this node is the last of the three homes. Only this node is then told that
+    // the first home is lost.
     const { key, replicas } = orders.find(
       ({ replicas }) => replicas[2]?.node === 'node-1'
     ) as (typeof orders)[0]

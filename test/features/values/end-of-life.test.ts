@@ -380,7 +380,7 @@ test('values shrink on time in a test network that skips idle time for its workf
   await network.node.classes.deploy('flow', { code })
   await network.node.put('k', { value: 'brief', ttl: '1d' })
   await network.advance('24h')
-  // A minute is too short to be skipped, so the sweeps come.
+  // The test network skips long idle times, but not a single minute. So the sweeps run here.
   for (let minute = 0; minute < 20; minute++) await network.advance('1m')
   assert.deepEqual(held(network), times(3, '†'))
 })

@@ -1,5 +1,5 @@
-// Watching objects through the library: nodes with real cores, driver and sandbox, over the memory
-// twins of network and storage.
+// Tests watching objects through the library. The real cores, driver and sandbox run on nodes whose
+// network and storage are in memory.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Change } from '@halley/local-client'

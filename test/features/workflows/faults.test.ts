@@ -11,7 +11,7 @@ import { TRIAL_SANDBOX } from '../../../packages/measuring/testing/src/trial/run
 import { classCode } from '../../support/class-code.ts'
 import { killAtEveryStep, LEDGER, SAMPLES } from './samples.ts'
 
-/** Kills this far apart still reveal the planted faults. */
+/** Killing the leader only every this many milliseconds still reveals the planted faults. */
 const COARSE_MS = 3
 
 for (const name of Object.keys(SAMPLES) as (keyof typeof SAMPLES)[]) {

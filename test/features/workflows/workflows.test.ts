@@ -353,7 +353,7 @@ test('a failed run continues with fixed code, but not with code that differs', a
 })
 
 test('a replay that differs fails the run before it sends anything', async (t) => {
-  // The node's own `comet` knows what a workflow must not.
+  // The global `comet` is the node's own. It gives the workflow a value that differs in a replay.
   const { network, run, ledger } = await start(
     t,
     "await ledger.add(globalThis.comet.remaining())\nawait comet.sleep('1m')\nawait ledger.add('later')"

@@ -4,7 +4,7 @@
 import type { TestContext } from 'node:test'
 import { checkStep, type Step, type Target } from './1812450b-steps.ts'
 
-/** The first node has stored everything. */
+/** Through which node a step is sent. The first has stored all entries, and so is their creator. */
 const [CREATOR, OTHER] = [{ through: 0 }, { through: 1 }]
 const FORCE = { options: { force: true } }
 const GONE = { do: 'get', gives: { found: false } }

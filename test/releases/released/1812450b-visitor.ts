@@ -1,5 +1,5 @@
-// Prints the peers of a topic as JSON, once it has found some. It runs apart, for its shifted
-// clock.
+// Prints the peers of a topic as JSON, once it has found some. It is a process of its own, because
+// it needs a shifted clock.
 //
 //   node 1812450b-visitor.ts ADDRESS TOPIC
 import assert from 'node:assert/strict'

@@ -1,7 +1,7 @@
 // Real nodes start on the data folders that two networks of 1812450b (0.9.0) left: `private` was
 // killed, and `open` was stopped. Every entry of the archive's expected.json must hold there, and
-// also in an empty node that has imported its export or restored its backup. Afterwards, what is
-// stored has to obey its creator.
+// also in an empty node that has imported its export or restored its backup. Afterwards,
+// 1812450b-rights.ts checks that only the creator of a stored object or class may change it.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -20,9 +20,11 @@ interface Expected {
   readonly entries: readonly Entry[]
 }
 
+/** The nodes under test, and the unpacked archive that they were started from. */
 interface Running {
   readonly folder: string
   readonly expected: Expected
+  /** What is added to the real time, so that all clocks begin at `expected.openAt`. */
   readonly shiftMs: number
   readonly nodes: readonly Started[]
   readonly isOpen?: boolean
@@ -31,12 +33,14 @@ interface Running {
 }
 
 /**
- * Entries that are checked at the same time. Many wait for a timer, or for the two sides to meet.
+ * How many entries are checked at the same time. Many have to wait: for a timer, or until the nodes
+ * have merged the writes that node-3 and the other two took while they were apart.
  */
 const CONCURRENCY = { concurrency: 8 }
 
 for (const name of ['private', 'open'])
   test(`the network ${name} of 1812450b`, CONCURRENCY, async (t) => {
+    // `till` is the archive's class that sends webhooks, so it has to be allowed to.
     const network = await openStored<Expected>(t, '1812450b', name, ['till'])
     const { folder, nodes, options, expected } = network
     await acquainted(nodes, options.token)
@@ -86,6 +90,12 @@ async function checkEntries(
   )
 }
 
+/**
+ * Builds the `Target` through which the steps of an entry reach the nodes (1812450b-steps.ts). It
+ * shifts this process's clock, and writes the archive's sources and keys into a project folder. The
+ * target has clients that sign as the archive's people, the `halley` command in that folder, and a
+ * visiting node that finds the peers of a topic.
+ */
 async function targetOf(t: TestContext, running: Running): Promise<Target> {
   const { folder, expected, shiftMs, nodes, token, tracker } = running
   // The clients sign their requests, so they need the nodes' time.
@@ -98,6 +108,8 @@ async function targetOf(t: TestContext, running: Running): Promise<Target> {
     writeFileSync(join(project, path), text)
   }
   for (const [path, text] of Object.entries(sources)) write(path, text)
+  // A second version of the class, with a further method. 1812450b-rights.ts deploys it, and calls
+  // `count` to see that the deploy has worked.
   write(
     'second/till.ts',
     sources['till.ts']!.replace('show()', 'count() { return this.notes.length }\n  show()')
@@ -119,6 +131,8 @@ async function targetOf(t: TestContext, running: Running): Promise<Target> {
     return { ask, clientOf }
   }
   const halley = async (words: readonly string[], through = 0) => {
+    // The program that is started is env(1). It sets the variables that shift the clock, and runs
+    // Node.js.
     const [env, ...variables] = withShiftedClock(shiftMs) as [string, ...string[]]
     const node = [
       '--node',

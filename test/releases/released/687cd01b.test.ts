@@ -210,8 +210,8 @@ for (const placement of PLACEMENTS)
   })
 
 /**
- * Unpacks a network and starts its nodes, two minutes after they ended by all clocks. `webhooks`
- * has what the shop receives.
+ * Unpacks a network and starts its nodes. All clocks are shifted to two minutes after the nodes
+ * ended. `webhooks` has what the shop receives.
  */
 async function open(t: TestContext, placement: Placement) {
   const folder = unpack(t, '687cd01b')

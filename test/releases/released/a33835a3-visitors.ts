@@ -1,5 +1,5 @@
 // Finds and withdraws the peers of the topic in the network `open` of a33835a3.test.ts. It is a
-// process of its own, for its shifted clock.
+// process of its own, because it needs a shifted clock.
 //
 //   node a33835a3-visitors.ts ADDRESS PEER_ID …
 import { eventually } from '../../support/wait.ts'

@@ -1,5 +1,5 @@
 // Reads, changes and deletes the diary of bbe72deb.test.ts, through a node that signs as its
-// author. It is a process of its own, for its shifted clock.
+// author. It is a process of its own, because it needs a shifted clock.
 //
 //   node bbe72deb-user.ts NODE_OPTIONS_AS_JSON USER_AS_JSON
 import assert from 'node:assert/strict'

@@ -46,7 +46,8 @@ interface Receipt {
 export type Cluster = Awaited<ReturnType<typeof openCluster>>
 
 /**
- * Unpacks the archive, and starts nodes a few minutes after the cluster has ended, by their clocks.
+ * Unpacks the archive, and starts nodes. Their clocks are shifted to a few minutes after the
+ * archive's cluster ended.
  * @param nodes `stored` are the cluster's own three, and `empty` is a single new one
  */
 export async function openCluster(t: TestContext, placement: Placement, nodes: 'stored' | 'empty') {

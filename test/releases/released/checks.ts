@@ -1,4 +1,5 @@
-// Checks of what the archives of several releases have alike: cancelled runs, and a Yjs document.
+// Checks that the tests of several releases share, because their archives have the same things:
+// cancelled runs, and a Yjs document.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -16,6 +17,10 @@ export interface WithRuns {
   readonly runs: Record<string, { readonly status: RunStatus; readonly request?: Received }>
 }
 
+/**
+ * Checks that the stored run `name/id` ends in the state `ending`, and has released its booking and
+ * refunded exactly once. The run `later` is cancelled here, and the run `run` is let continue.
+ */
 export async function cleansUp(
   { client, expected, show, requestsTo }: Stored<WithRuns>,
   name: string,

@@ -1,5 +1,5 @@
 // Visits the network `open` of ec452fce.test.ts with the identities that its archive names. It is a
-// process of its own, for its shifted clock.
+// process of its own, because it needs a shifted clock.
 //
 //   node ec452fce-visitors.ts ADDRESS EXPECTED_JSON
 import assert from 'node:assert/strict'

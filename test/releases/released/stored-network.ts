@@ -14,8 +14,8 @@ export type Stored<Expected> = Awaited<
 >
 
 /**
- * Unpacks the archive, and starts the `first` nodes a few minutes after they have ended, by their
- * clocks.
+ * Unpacks the archive, and starts the nodes that `first` names. Their clocks are shifted to a few
+ * minutes after the archive's nodes ended.
  * @param senders the classes that may reach the destination `shop`
  */
 export async function openStored<Expected extends { readonly openAt: number }>(

@@ -1,5 +1,5 @@
-// A client behind a proxy that stalls, joins, splits and resets at random. Each reported result is
-// checked against what the node did.
+// A client behind a proxy that stalls its connections, joins and splits their packets, and resets
+// them, all at random. Each result that the client reports is checked against what the node did.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -22,6 +22,7 @@ function seeded(seed: number): () => number {
   }
 }
 
+/** Starts that proxy in front of the gateway, and returns its URL. */
 async function badLink(t: TestContext, gateway: string, random: () => number): Promise<string> {
   const sockets = new Set<Socket>()
   // Whatever arrives during a stall is read as one piece.

@@ -1,5 +1,5 @@
-// One client's calls on one instance run in the order in which they were made: three real nodes,
-// whose gateways a test can give faults.
+// One client's calls on one instance run in the order in which they were made. The tests use three
+// real nodes, and inject faults at their gateways.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'

@@ -1,4 +1,5 @@
-// Nodes that fail: servers that do what the test tells them with each message.
+// Tests how the client's `Connection` retries and fails over when nodes fail. The nodes are fake:
+// WebSocket servers that answer each message as the test says.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
@@ -10,7 +11,7 @@ import { createClient } from '../src/client.ts'
 import { Connection, type Reply } from '../src/connection.ts'
 import { Link, TIMEOUTS } from '../src/link.ts'
 
-/** What is in a message. */
+/** A message from the client: a request, its token, or the cancellation of a request. */
 interface Message {
   readonly id: number
   readonly method?: string
@@ -28,8 +29,9 @@ const ONCE = { isRepeatable: false, timeoutMs: 5_000, signal: undefined }
 const AGAIN = { ...ONCE, isRepeatable: true }
 
 /**
- * @param take is called with each message; what it returns is the answer
- * @param lives whether the server shows that it lives
+ * Starts a fake node. `taken` lists the messages that it has received, without pings.
+ * @param take is called with each of those messages, and returns the answer, or nothing for none
+ * @param lives whether the node answers a ping
  */
 async function serve(
   t: TestContext,

@@ -1,5 +1,6 @@
-// Every kind of request, on every way that it can take: signed or not, through each interface,
-// asked at the coordinator, at another home and at a node without a copy, in both placements.
+// Tests every kind of request along every route: signed or not, through each interface, and with
+// both placements. Each is sent to the key's coordinator, to another of its homes (the nodes that
+// store it), and to a node without a copy.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
@@ -9,7 +10,7 @@ import { until } from '../../../../test/support/wait.ts'
 import { createClient, createUser, type User } from '../src/index.ts'
 import { prove } from '../src/user.ts'
 
-/** Each handler tells who has asked. */
+/** Each handler answers with the user who has made the request. */
 const CODE = `export default {
   onPut({ user = 'nobody' }) { comet.answer(user) },
   onUpdate(_, { user = 'nobody' }) { this.last = user; comet.answer(user) },
@@ -132,7 +133,7 @@ function signer(node: HalleyNode, user: User | undefined) {
   }
 }
 
-/** No node is given up, however busy the machine is. */
+/** Timeouts so long that no node counts as failed, however busy the machine is. */
 const TUNING = {
   gossipEveryMs: 100,
   replicaTimeoutMs: 60_000,

@@ -1,5 +1,5 @@
-// A user's signature names the key space, so a node on the way cannot send a request to the object
-// of the same name in the other one.
+// A user's signature names the key space: always-writable or ordered. So a node that forwards a
+// request cannot redirect it to the object of the same name in the other key space.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,5 +1,5 @@
-// One list of cases against both key spaces: four real nodes with N=3, tokens, and a proxy with a
-// path prefix in front of each.
+// Runs one list of cases against both key spaces, the always-writable and the ordered one. There
+// are four real nodes with N=3 and tokens, each behind a proxy with a path prefix.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'

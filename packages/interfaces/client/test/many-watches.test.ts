@@ -30,7 +30,7 @@ async function nextOfAll(watches: readonly States[]): Promise<unknown[]> {
   return states.map(({ value }) => value?.error ?? value?.value)
 }
 
-/** Returns a function that lets the time run out in which the latest watch should be answered. */
+/** Returns a function that fires the timer with which the latest watch waits for its answer. */
 function controlTimeout(t: TestContext): () => void {
   const timers = t.mock.method(globalThis, 'setTimeout')
   return () => {
@@ -44,7 +44,8 @@ function controlTimeout(t: TestContext): () => void {
 const NOTE = 'a long note '.repeat(30)
 
 /**
- * Counts how often a whole result is parsed. Clients get only patches, so it is for a comparison.
+ * Counts how often the gateway compares two results to make a patch. It parses both for that, and
+ * nothing else parses a whole result, because the clients get only patches.
  */
 function countComparisons(t: TestContext): () => number {
   const parse = t.mock.method(JSON, 'parse')

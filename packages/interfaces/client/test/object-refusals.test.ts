@@ -1,5 +1,5 @@
-// A single object's Refusal reaches the library and the HTTP client with its own code. The code
-// imports nothing.
+// A single object's Refusal reaches the library and the HTTP client with its own code. The object's
+// source uses `Refusal` without importing it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startGateway } from '@halley/gateway'

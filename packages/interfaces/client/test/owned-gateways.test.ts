@@ -21,6 +21,7 @@ const [old, latest] = [await entry(ann, 1, 'old'), await entry(ann, 2, 'latest')
 const forged = { ...latest, seq: 3, body: '"forged"' }
 const DOWN = new HalleyError('NODE_UNREACHABLE', 'no node answers')
 
+/** A fake gateway that shows these entries, fails with this error, or never answers. */
 function gateway(answer: readonly SignedEntry[] | Error | 'silent') {
   const states = new States<{ value?: unknown; error?: Error }>(() => {})
   const signals: (AbortSignal | undefined)[] = []

@@ -1,5 +1,5 @@
 // What guests, strangers and peers can make a node do with an owned key, and how its owner gets the
-// room back. Both nodes are homes.
+// room back. There are two nodes, and both store every key.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import {
@@ -81,6 +81,10 @@ function put(key: string, entries: readonly SignedEntry[]): Promise<string> {
   )
 }
 
+/**
+ * Sends entries from node to node, as a replica's write. Returns the error's code or the answer's
+ * type.
+ */
 async function plant(
   key: string,
   entries: readonly SignedEntry[],
@@ -290,7 +294,7 @@ test('a key of small order writes nothing, and an entry of one that is stored do
   const identity = `AQ${'A'.repeat(41)}`
   const signature = `AQ${'A'.repeat(84)}`
   const unsigned = { ...(await entryOf(eve, key, {})), author: identity, signature }
-  // The eight points, and two encodings that are not reduced.
+  // Weak Ed25519 keys: the eight points of small order, and two encodings that are not reduced.
   const authors = [
     'AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA',
     'xxdqcD1N2E-6PAt2DRBnDyogU_osOczGTsf9d5KsA3o',

@@ -1,5 +1,6 @@
 // Owned keys with real nodes, signatures and validators. The first of four nodes is the gateway,
-// and the others are the homes of each key. Two of these can be made to lie.
+// and the others are the homes of each key, the nodes that store it. Two of the homes can be made
+// to lie.
 import assert from 'node:assert/strict'
 import { after, beforeEach, type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
@@ -69,6 +70,7 @@ async function newKey(): Promise<string> {
   }
 }
 
+/** Makes the liars answer each read with this record. Undefined makes all nodes honest again. */
 function answerReadsWith(record: ObjectRecord | undefined, liars = [liar, accomplice]): void {
   for (const one of nodes)
     one.rewrite = (message) =>

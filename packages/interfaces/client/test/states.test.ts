@@ -1,4 +1,4 @@
-// The iterator of a watch, which a page may follow for days.
+// Tests `States`, the async iterator of a watch. A page may loop over one for days.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { States } from '../src/states.ts'

@@ -1,4 +1,5 @@
-// The client writes and reads values as nodes do. Signatures count on it.
+// The client converts values to and from JSON exactly as nodes do. It has to, because a user's
+// signature covers that JSON.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { fromJson as read, toJson as write } from '@halley/model'

@@ -80,7 +80,7 @@ export async function runReads(seed: number): Promise<void> {
       .inspect(`cell/${prng.pick(CELLS)}`)
       .catch(() => ({ coordinator: '' }))
     const victim = network.nodes.find(({ id }) => id === coordinator) ?? prng.pick(network.nodes)
-    // The first node keeps its watch.
+    // The first node never crashes, because it has to keep its watch.
     const fault = prng.pick([
       'partition',
       'pause',

@@ -1,7 +1,7 @@
 // If operations give the same result in every order on one node, they give that result when they
-// cross in a partition, also after all timers have run. The test has no model of how versions
-// merge: every result that it expects is one that a single node has given. There are two
-// exceptions.
+// "cross", that is, run on different sides of a partition that then heals. This also holds after
+// all timers have run. The test has no model of how versions merge: every result that it expects is
+// one that a single node has given. There are two exceptions.
 //
 //   1. Without an onMerge, two changed states get the longer lifetime. Unless they have crdt
 //      fields, they are siblings. An upgrade is no change.

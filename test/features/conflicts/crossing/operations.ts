@@ -1,5 +1,5 @@
-// The operations that cross. Each says only how it is carried out: what it should do is learnt by
-// running it on one node.
+// The operations that crossing.test.ts runs on the two sides of a partition ("near" and "far").
+// Each says only how it is carried out: what it should do is learnt by running it on one node.
 import {
   asOwner,
   type Change,

@@ -1,5 +1,6 @@
-// Plays many scripts at once in one network, each on an object of its own, and records what users
-// observe. A script has up to three steps.
+// For crossing.test.ts: plays many scripts at once in one network, each on an object of its own,
+// and records what users observe. A script has up to three steps. Each is an operation on the near
+// or the far side of a partition.
 //
 //   second   0        20          40, 70, 100   130           160      420      840
 //            create   partition   the steps     look, heal    look     look     look

@@ -1,5 +1,5 @@
-// Chooses the operations that cross: every pair, and a sample of triples. It also lists their
-// orders in time, and their assignments to the sides.
+// Chooses the operations that crossing.test.ts runs on the two sides of a partition: every pair,
+// and a sample of triples. It also lists their orders in time, and their assignments to the sides.
 import type { Prng } from '@halley/basics'
 import type { Operation } from './operations.ts'
 import { type Script, SIDES, type Side, type Step } from './play.ts'

@@ -1,9 +1,9 @@
-// The object on which operations cross, as a single object and as an instance of a class, and what
-// a user can observe of it.
+// The object on which crossing.test.ts runs its operations, as a single object and as an instance
+// of a class, and what a user can observe of it.
 //
-// Its state is a set of marks and its `replication`, so its onMerge loses nothing. It has three
-// releases. The second differs from the first only in its answer, and the third has an onUpgrade
-// that moves the marks to another field.
+// Its state is a set of marks (texts that operations and ticks add) and its `replication`, so its
+// onMerge loses nothing. It has three releases. The second differs from the first only in its
+// answer, and the third has an onUpgrade that moves the marks to another field.
 //
 // In a variant with jobs, the timer `next` and the lifetime follow from the marks: each opens or
 // closes a job.

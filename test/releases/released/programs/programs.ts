@@ -1,4 +1,5 @@
-// Programs that worked in a release, and that lie close to a rule or a name which came later.
+// Programs that worked in a release, and that a later rule or a later reserved name could break.
+// run.ts records their results with a release, and programs.test.ts compares today's.
 
 export interface Program {
   /** The main file of each version, without its import of Halley. */

@@ -167,7 +167,7 @@ test('rooms', async (t) => {
   })
 
   await t.test('the class and the token decide who joins', async (t) => {
-    // The code of the refusal is one that a node's own would be retried after.
+    // The class refuses with the code BUSY. The client retries that only if a node reports it.
     await assert.rejects(join(t, { args: ['eve'] }), { code: 'BUSY', message: 'not you' })
     for (const token of ['elsewhere', 'reader'])
       await assert.rejects(join(t, { token }), { code: 'RIGHT_MISSING' })
@@ -285,7 +285,7 @@ test('rooms', async (t) => {
       }
       await until(() => typeof bob.peers[0]?.presence === 'number')
       for (let count = 1; count <= 3; count++) assert.equal(await bob.call.add(), count)
-      // One read a second takes a minute for all of them.
+      // The gateway has slowed the flood to one read a second, so it would take a minute to arrive.
       assert.ok((bob.peers[0]?.presence as number) < 90_000)
     }
   )

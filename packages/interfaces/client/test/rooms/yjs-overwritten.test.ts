@@ -1,4 +1,5 @@
-// Dropping the history of map keys, against replicas of Yjs that keep all of it.
+// Tests that dropping the history of map keys (src/yjs/overwritten.ts) changes no content, by
+// comparing with Yjs documents that keep all their history.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng } from '@halley/basics'
@@ -17,7 +18,9 @@ function docOf(...updates: Uint8Array[]): Y.Doc {
 const cloneOf = (doc: Y.Doc) => docOf(Y.encodeStateAsUpdate(doc))
 const contentOf = (doc: Y.Doc) => doc.getMap().toJSON()
 
-/** Enough history for values to be copied. */
+/**
+ * Overwrites these keys 5,000 times in all, which is enough history for their values to be copied.
+ */
 function drag(doc: Y.Doc, ...keys: string[]): void {
   doc.transact(() => {
     for (let move = 0; move < 5_000; move++)
@@ -31,7 +34,7 @@ function snapshotOf(doc: Y.Doc, shortened = new Set<string>()): Uint8Array {
   return Y.encodeStateAsUpdate(stored)
 }
 
-/** As the provider does it. */
+/** Applies an update of the log as the provider does. */
 function receive(doc: Y.Doc, update: Uint8Array): void {
   const displaced = doc.transact(() => applyStored(doc, update), 'remote')
   doc.transact(() => {

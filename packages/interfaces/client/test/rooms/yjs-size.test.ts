@@ -197,7 +197,8 @@ test('a move does not count as saved while the copy that displaces it is being r
 })
 
 test('a stored whiteboard with a long log and no snapshot becomes small when it is opened', async (t) => {
-  // The first version never compacts, and the upgrade leaves the state as such a log has it.
+  // The first version of the class never compacts. The second one's onUpgrade then gives the log
+  // the state that an earlier release has left after giving up its snapshot.
   const givingUp = `onTimer(tick) { if (tick.name === 'no such timer') super.onTimer(tick) }`
   const asStored = `onUpgrade(previous) {
     const { deleted, ...log } = previous['#yjs']

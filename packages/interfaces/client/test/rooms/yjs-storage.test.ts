@@ -52,7 +52,8 @@ test('a snapshot that exceeds a limit is not repeated forever', async () => {
   doc.on('update', (update: Uint8Array) => updates.push(update))
   for (let edits = 0; edits < 10; edits++)
     doc.transact(() => {
-      // Merging would exceed this low limit too, so no two updates fit into one part.
+      // The filling keeps any two updates from fitting into one part. So none are merged, which
+      // would exceed the class's low limit too.
       doc.getText('filling').insert(0, 'y'.repeat(PART_BYTES / 2))
       for (let at = 0; at < 400; at++) doc.getText().insert(0, 'x')
     })
