@@ -86,7 +86,7 @@ test('the values of requests and watches in flight share a part of the heap', as
   const route = limited(
     { about: { bodyLimit: BODY_LIMITS.call }, answer } as Route,
     new ParsedValues(1_000_000),
-    new Visits('')
+    new Visits({ id: '', identify: () => assert.fail('no request has a JWT') })
   )
   const send = async (address: string, values: number, query = '') =>
     route.answer({

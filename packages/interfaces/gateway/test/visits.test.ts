@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { generateKeyPairSync } from 'node:crypto'
 import test, { type TestContext } from 'node:test'
 import { outlineOf } from '@halley/model'
-import type { RoomConnection } from 'halley'
+import { HalleyError, type RoomConnection } from 'halley'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { Nodes } from '../../../../test/support/ordered-nodes.ts'
 import { eventually, until } from '../../../../test/support/wait.ts'
@@ -31,9 +31,16 @@ export default class Seats extends Room {
 const [EVE, ANN] = ['10.0.0.1', '10.0.0.2']
 const WRONG = JSON.stringify([1, Array(30_000).fill(0)])
 
+/** Takes a JWT such as `ann.valid` for one of that user, and refuses any other. */
+async function identify(jwt: string) {
+  const [user = '', signature] = jwt.split('.')
+  if (signature !== 'valid') throw new HalleyError('JWT_INVALID', 'forged')
+  return { user }
+}
+
 /** Sends requests to routes, each on a connection of its own. */
-function visiting(t: TestContext, routes: readonly Route[], node = '') {
-  const visits = new Visits(node, () => 0)
+function visiting(t: TestContext, routes: readonly Route[], id = '') {
+  const visits = new Visits({ id, identify }, () => 0)
   t.after(visits.begin())
   return async (
     address: string,
@@ -178,8 +185,6 @@ test('at a node', async (t) => {
 })
 
 test('a user who has signed in has a share of its own, and a JWT that was refused names nobody', async (t) => {
-  const jwtOf = (sub: string, signature: string): string =>
-    `e30.${Buffer.from(JSON.stringify({ sub })).toString('base64url')}.${signature}`
   const [{ about }] = methodRoutes({} as never, t.signal) as [Route]
   const answer: Route['answer'] = ({ headers }) => {
     if (String(headers['halley-jwt']).endsWith('forged'))
@@ -196,14 +201,26 @@ test('a user who has signed in has a share of its own, and a JWT that was refuse
   ])
   const call = (address: string, jwt: string, text = WRONG) =>
     send(address, 'POST', ['seats', 'a', 'book'], text, { headers: { 'halley-jwt': jwt } })
-  for (const user of ['ann', 'eve']) await call(EVE, jwtOf(user, 'valid'), '[]')
-  assert.deepEqual(await untilBusy(() => call(EVE, jwtOf('eve', 'valid'))), ['ok', 'BUSY'])
-  await assert.rejects(call(ANN, jwtOf('eve', 'valid')), { code: 'BUSY' })
-  assert.deepEqual(await untilBusy(() => call(EVE, jwtOf('ann', 'forged'))), [
-    'JWT_INVALID',
-    'BUSY'
-  ])
-  assert.equal((await call(EVE, jwtOf('ann', 'valid'))).status, 200)
+  for (const user of ['ann', 'eve']) await call(EVE, `${user}.valid`, '[]')
+  assert.deepEqual(await untilBusy(() => call(EVE, 'eve.valid')), ['ok', 'BUSY'])
+  await assert.rejects(call(ANN, 'eve.valid'), { code: 'BUSY' })
+  assert.deepEqual(await untilBusy(() => call(EVE, 'ann.forged')), ['JWT_INVALID', 'BUSY'])
+  assert.equal((await call(EVE, 'ann.valid')).status, 200)
+})
+
+test('a forged JWT names nobody, even at a route that succeeds without reading it', async (t) => {
+  const [{ about }] = methodRoutes({} as never, t.signal) as [Route]
+  const bodyLimit = { bytes: 1e6, values: 1e6 }
+  const answer = () => ({ status: 200 })
+  const send = visiting(t, [{ method: 'POST', path: '', about: { ...about, bodyLimit }, answer }])
+  const call = (address: string, jwt: string, text: string) =>
+    send(address, 'POST', ['seats', 'a', 'book'], text, { headers: { 'halley-jwt': jwt } })
+  const forged = `e30.${btoa('{"sub":"ann"}')}.forged`
+  await call(ANN, 'ann.valid', '[]')
+  for (const jwt of [forged, 'no JWT at all']) await call(EVE, jwt, '[]')
+  assert.equal((await untilBusy(() => call(EVE, forged, WRONG))).at(-1), 'BUSY')
+  await assert.rejects(call(EVE, 'another', WRONG), { code: 'BUSY' })
+  assert.equal((await call(ANN, 'ann.valid', '[]')).status, 200)
 })
 
 test('a gateway refuses a visitor over HTTP and WebSockets, reads the socket again, and counts it', async (t) => {

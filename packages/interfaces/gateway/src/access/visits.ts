@@ -13,10 +13,10 @@ import { setTimeout } from 'node:timers/promises'
 import { CountMap, LruMap, type Millis } from '@halley/basics'
 import { activeMs, steadyMs } from '@halley/clock'
 import { METHOD_RUNS, type MethodRun, sha256, sourceOf, type Visitor } from '@halley/model'
-import { type CallResult, HalleyError } from 'halley'
+import { type CallResult, HalleyError, type HalleyNode } from 'halley'
 import type { Answer, Call, State } from '../call.ts'
 import type { MetricTable } from '../monitoring/metrics.ts'
-import { JWT_HEADER } from '../parsing/read-request.ts'
+import { jwtOf } from '../parsing/read-request.ts'
 import {
   isWrongRequest,
   priceOfFailure,
@@ -50,6 +50,8 @@ const FREE_EMIT_MS = 0.25
 /** For how many verified JWTs the user is remembered. */
 const JWTS = 8_192
 
+type VisitedNode = Pick<HalleyNode, 'id' | 'identify'>
+
 type Run = (call: Call) => Answer | Promise<Answer>
 
 /** Is told the price of each run of a method. */
@@ -68,7 +70,7 @@ export const VISIT_METRICS: MetricTable<Visits['counts']> = {
 
 export class Visits {
   readonly counts = { delayed: 0, refused: 0 }
-  readonly #node: string
+  readonly #node: VisitedNode
   readonly #now: () => Millis
   readonly #shares = new Shares()
   /**
@@ -82,8 +84,7 @@ export class Visits {
   readonly #held = new CountMap<Visitor>()
   #sample = { at: 0, active: 0 }
 
-  /** @param node the id of the node */
-  constructor(node: string, now = steadyMs) {
+  constructor(node: VisitedNode, now = steadyMs) {
     this.#now = now
     this.#node = node
   }
@@ -125,8 +126,7 @@ export class Visits {
    */
   #arrive(call: Call, inputMs: number): Pick<Ticket, 'visit' | 'jwt'> {
     const { about, params, connection, address, method } = call
-    const jwt =
-      about.isForOwnedKeys || about.isForClass ? undefined : call.headers[JWT_HEADER]?.toString()
+    const jwt = about.isForOwnedKeys || about.isForClass ? undefined : jwtOf(call.headers)
     const source = sourceOf(address ?? 'unknown')
     const visitor = (jwt && this.#users.get(sha256(jwt))) || source
     const kind = `${method} ${params[0]} ${about.calls ?? (about.isForVisitors ? params.at(-1) : '')}`
@@ -191,7 +191,7 @@ export class Visits {
       const { body = {} } = answer
       const workMs = Math.max(handlerMs, priceOfUsage(body)) + priceOfOutput(body)
       this.#shares.settle(visit, paidMs, workMs, false, this.#now())
-      this.#verified(jwt)
+      if (jwt) await this.#identify(jwt)
       return answer
     } catch (error) {
       const workMs = Math.max(handlerMs, priceOfFailure(call, error))
@@ -266,8 +266,9 @@ export class Visits {
     try {
       for await (const state of states) {
         if (state.error === undefined) charge(priceOfOutput(state.body))
-        if (state.error === undefined && firstMs !== undefined) this.#verified(jwt)
+        const isFirst = firstMs !== undefined
         settle(false)
+        if (jwt && isFirst && state.error === undefined) await this.#identify(jwt)
         yield state
       }
     } catch (error) {
@@ -297,7 +298,7 @@ export class Visits {
    */
   #meter({ node, address, path, isWatch, ms }: MethodRun): void {
     const meters =
-      node === this.#node ? this.#meters.get(`${isWatch} ${address} ${path}`) : undefined
+      node === this.#node.id ? this.#meters.get(`${isWatch} ${address} ${path}`) : undefined
     const [meter] = meters ?? []
     if (meters === undefined || meter === undefined) return
     meters.delete(meter)
@@ -305,13 +306,18 @@ export class Visits {
     meter(ms)
   }
 
-  /** The node has accepted the JWT, so its user has a share of its own from now on. */
-  #verified(jwt: string | undefined): void {
-    if (!jwt) return
-    const { sub } = JSON.parse(
-      new TextDecoder().decode(Buffer.from(jwt.split('.')[1] ?? '', 'base64url'))
-    )
-    if (sub !== undefined) this.#users.set(sha256(jwt), `the user ${JSON.stringify(sub)}`)
+  /**
+   * Gives the user of a valid JWT a share of its own from now on. That a request has succeeded
+   * proves nothing, because some routes ignore the JWT. After the others, the node has it cached.
+   */
+  async #identify(jwt: string): Promise<void> {
+    try {
+      const { user } = await this.#node.identify(jwt)
+      this.#users.set(sha256(jwt), `the user ${JSON.stringify(user)}`)
+    } catch (error) {
+      // The visitor of a refused JWT stays known by its address.
+      if (!(error instanceof HalleyError)) throw error
+    }
   }
 
   #busy(retryAfterMs: Millis): HalleyError {

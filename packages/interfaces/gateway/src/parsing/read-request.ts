@@ -43,7 +43,7 @@ import { CONTEXT_HEADER, contextOf, parseTags, type Tag } from './tags.ts'
 const PIN_HEADER = 'halley-pin'
 export const UPDATE_HEADER = 'halley-update'
 const PROOF_HEADER = 'halley-proof'
-export const JWT_HEADER = 'halley-jwt'
+const JWT_HEADER = 'halley-jwt'
 
 /** @throws GatewayError KEY_TOO_LARGE, ModelError KEY_INVALID */
 export function readKey({ params: [key = ''] }: Call): string {
@@ -276,16 +276,22 @@ function decodeQuery(text: string): string {
   }
 }
 
+/** The user's JWT, not yet verified. */
+export function jwtOf({ [JWT_HEADER]: jwt }: Call['headers']): string | undefined {
+  return typeof jwt === 'string' ? jwt.replace(/^Bearer +/i, '') : undefined
+}
+
 /** The options that tell handlers who the client is. */
 export function callerOptions(
   { address, headers }: Call,
   { user, claims }: Record<string, string>
 ): CallerOptions {
-  const { [PROOF_HEADER]: proof, [JWT_HEADER]: jwt } = headers
+  const proof = headers[PROOF_HEADER]
+  const jwt = jwtOf(headers)
   const options: CallerOptions = {}
   if (address !== undefined) options.address = address
   if (typeof proof === 'string') options.proof = proof
-  if (typeof jwt === 'string') options.jwt = jwt.replace(/^Bearer +/i, '')
+  if (jwt !== undefined) options.jwt = jwt
   if (user === undefined && claims !== undefined)
     throw invalid('the parameter "claims" needs a "user"')
   // The request was admitted with the right `operate` (`needOf`).

@@ -5,7 +5,7 @@ import type { HalleyNode } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { SOCKET_PATH } from '../connections/upgrades.ts'
 import { GatewayError } from '../errors/errors.ts'
-import { invalid, readQuery } from '../parsing/read-request.ts'
+import { invalid, jwtOf, readQuery } from '../parsing/read-request.ts'
 import { JWT_HEADER, type RouteDescription } from './description.ts'
 import { jsonWriterFor } from './json-forms.ts'
 import { jsonRoute } from './json-route.ts'
@@ -49,7 +49,7 @@ const CLIENT: RouteDescription = {
 export function clientRoutes(node: HalleyNode): Route[] {
   return [
     jsonRoute('GET', '/v1/user', USER, async ({ call }) => {
-      const jwt = call.headers['halley-jwt']?.toString().replace(/^Bearer +/i, '')
+      const jwt = jwtOf(call.headers)
       if (jwt === undefined) return {}
       const { user, claims = {} } = await node.identify(jwt)
       return { user, claims: jsonWriterFor(call)(claims) }
