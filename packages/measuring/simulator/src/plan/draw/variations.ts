@@ -204,6 +204,8 @@ const ODDITIES: readonly ((key: Key) => Key)[] = [
 /** Gives the keys unusual characters, in a world that encodes its messages. */
 function withOddKeys(prng: Prng, plan: Plan): Plan {
   const odd = new Map(plan.keys.map(({ key }) => [key, prng.pick(ODDITIES)(key)]))
+  // The checkers of counting find their object by this key.
+  odd.delete(VISITS as Key)
   const renamed = withRenamedKeys(plan, (key) => odd.get(key) ?? key)
   return { ...renamed, world: { ...plan.world, bytes: true } }
 }
