@@ -10,7 +10,7 @@ test('importing the library loads nothing of libp2p, which only a real node need
       load: (url, context, next) => (console.log(url), next(url, context))
     })
     await import(process.argv[1])`
-  const library = new URL('../../../packages/interfaces/library/src/index.ts', import.meta.url).href
+  const library = new URL('../src/index.ts', import.meta.url).href
   const { stdout } = await promisify(execFile)(process.execPath, [
     '--input-type=module',
     '--eval',
