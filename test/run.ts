@@ -1,4 +1,5 @@
-// Runs the checks, side by side, and ends with a summary. CONTRIBUTING.md describes the tiers.
+// `npm test`: runs the checks in parallel, and ends with a summary. CONTRIBUTING.md describes the
+// tiers.
 import { execFileSync } from 'node:child_process'
 import { globSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -115,8 +116,9 @@ function chooseJobs(): Job[] {
 }
 
 function jobsNamed(name: string): Job[] {
-  // The other steps of a release have commands of their own, but `npm run nat` runs its parts
-  // through this one.
+  // The steps of the quick and long tiers can be named. Of the release tier only those of `nat`
+  // can, because `npm run nat` runs its parts through this program. The others have their own
+  // commands.
   const ofChanges = [
     ...STEPS.quick,
     ...STEPS.long,

@@ -7,6 +7,7 @@ const MAY_NAME =
   /(?:^|\/)(?:old-data|released)\/|^test\/releases\/upgrade\/|^CHANGELOG\.md$|\/upgrading\.md$/
 
 const VERSION = /(?<![\w.])0\.([1-9]\d*)\.0(?!\.?\d)/g
+/** Other names of an earlier release: that of its rules for workflows, or its commit. */
 const RULES_OR_COMMIT =
   /\b0\.\d rules|\brules (?:of )?0\.\d|\b(?:2a835b8|e101958|687cd01b|be430ab1|f6bb5149|3c16245f|ec452fce|a33835a3|bbe72deb|1812450b)/
 

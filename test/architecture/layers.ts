@@ -69,8 +69,9 @@ function isSharedByTests(home: Package, target: string): boolean {
 }
 
 /**
- * The files that are imported by themselves, because the index brings too much: Node.js into a
- * browser, or the bundler or interpreter into a node.
+ * The files that another package may import directly, by their specifier. Every other import goes
+ * through the package's index.ts. Most are listed because the index would load too much: Node.js
+ * into a browser, or the bundler or interpreter into a node.
  */
 export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/aso/construction', 'packages/ordered/aso/src/old-data/construction.ts'],
@@ -134,8 +135,8 @@ export const SUBPATHS: ReadonlyMap<string, string> = new Map([
   ['@halley/backups/copy-stream', 'packages/node/backups/src/copy-stream.ts'],
   // What only Halley's own packages need.
   ['halley/internal', 'packages/interfaces/library/src/internal.ts'],
-  // Not in the index, because that is the public interface, which every new question to a leader
-  // would change.
+  // Not in the index, because that is the public interface, which would otherwise change with every
+  // new kind of request to a group's leader.
   ['halley/ordered', 'packages/interfaces/library/src/api/ordered.ts'],
   ['halley/simulated', 'packages/interfaces/library/src/api/simulated.ts'],
   // With these two, the commands that only ask a node start without a node's code or a parser of

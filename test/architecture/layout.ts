@@ -1,5 +1,6 @@
-// Checks that every file has its room: the folders of some packages and their order, the folders
-// of the manual, and the names of twins.
+// Checks that files are in the right place: the folders of some packages and the order in which
+// they may import each other, the folders of the manual, and the names of twins. Twins are two
+// files that do the same job, one for always-writable objects and one for ordered objects.
 import { type Complaint, isRelative, resolve, type Source } from './packages.ts'
 
 const RULE = 'layout'
@@ -15,10 +16,13 @@ const FOLDERS: Readonly<Record<string, readonly (readonly string[])[]>> = {
   'packages/interfaces/library': [['api'], ['start']]
 }
 
-/** The entries of a package, and its table of errors. */
+/** The files that may lie directly in `src`: a package's entry points, and its table of errors. */
 const LOOSE = ['index.ts', 'internal.ts', 'errors.ts']
 
-/** The driver reads the node's options too. The file imports nothing from the driver. */
+/**
+ * An exception to the order of folders: the driver reads the node's options, although they are in a
+ * higher folder. That file imports nothing from the driver.
+ */
 const OPTIONS = 'packages/node/node/src/start/options.ts'
 
 const MANUAL = ['start', 'build', 'operate', 'reference', 'more', 'internals']

@@ -76,6 +76,7 @@ export function isPure(path: string): boolean {
 export interface Source {
   /** The path from the root of the repository, with slashes. */
   readonly path: string
+  /** The package that the file belongs to. */
   readonly home: Package
   readonly isTest: boolean
   readonly tokens: readonly Token[]

@@ -1,5 +1,6 @@
-// Libraries whose private parts or undocumented behaviour Halley relies on. An installation ignores
-// the lock file, so every package.json names the exact version that the tests have run with.
+// Checks the pinned versions of the libraries whose private parts or undocumented behaviour Halley
+// relies on. An installation ignores the lock file, so every package.json names the exact version
+// that the tests have run with.
 // packages/dht/network/README.md lists those parts of libp2p.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

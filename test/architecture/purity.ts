@@ -4,8 +4,8 @@
 //    can run them with any time, any randomness and any order of events. This also holds for the
 //    simulator itself, except for its command line.
 // 2. Of the other packages, only packages/dht/clock reads clocks. Elsewhere it is easy to measure
-//    an interval with the wall clock, which waits for hours if the clock is set. Tests, examples
-//    and benchmarks are free.
+//    an interval with the wall clock, and then to wait for hours if that clock is set back. Tests,
+//    examples and benchmarks are exempt.
 import { isProperty } from './imports.ts'
 import { type Complaint, isPure, type Source } from './packages.ts'
 

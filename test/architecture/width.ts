@@ -1,5 +1,5 @@
-// Checks that comments fit the formatter's width. The formatter itself sees to the code, but it
-// wraps no comment. It also leaves a long literal whole, so that a search finds each message.
+// Checks that comments fit the formatter's width. The formatter wraps code, but not comments. A
+// long literal may exceed the width, so that a search finds each message.
 import { parse } from '@babel/parser'
 import biome from '../../biome.json' with { type: 'json' }
 import { COMMENT } from './documents.ts'

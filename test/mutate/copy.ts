@@ -1,8 +1,9 @@
 // Mutants are planted in a copy of the checkout, so that no crash can leave one in the working
 // tree.
 //
-// As a program, this file is the copy's janitor. When the mutator ends, even by `kill -9`, it ends
-// the running tests, which a mutant may have sent into an endless loop, and removes the copy.
+// Run as a program, this file is the copy's janitor. When the mutator (main.ts) ends, even by
+// `kill -9`, the janitor kills the running tests, which a mutant may have sent into an endless
+// loop, and removes the copy.
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { once } from 'node:events'
@@ -23,7 +24,7 @@ import { endGroup } from '../runner/group.ts'
 
 export interface Copy {
   readonly folder: string
-  /** Names the process group that is running, if any. */
+  /** Tells the janitor which process group to end if the mutator dies. Without `child`: none. */
   guard(child?: ChildProcess): void
   remove(): Promise<void>
 }
@@ -62,7 +63,9 @@ export function copyCheckout(files: readonly string[]): Copy {
 }
 
 /**
- * The links to the checkout's own packages are relative, so in the copy they lead to the copy's.
+ * Fills the copy's `node_modules` with links. Those of other projects' packages lead to the
+ * original. Those of the checkout's own packages are relative, so in the copy they lead to the
+ * copied sources.
  */
 function linkPackages(path: string, copy: string): void {
   mkdirSync(join(copy, path), { recursive: true })

@@ -1,12 +1,13 @@
-// Which files of the checkout a file needs when it runs. There are two kinds of edge:
+// The graph of which files of the checkout need which others when they run. nearest.ts uses it to
+// find the tests of a source file. There are two kinds of edge:
 //
-// 1. An import of anything but types. A name that an index only passes on leads to the file that
-//    declares it, and not to the index's others.
+// 1. An import of anything but types. A name that an index only re-exports leads to the file that
+//    declares it, and not to the other files of that index.
 // 2. A string that is the path of a file or a folder, or a pattern of paths: a worker, a program,
 //    guest code, an example or a page. The file may be read or run.
 //
-// Patterns find both, also in the code that tests and pages quote. Parsing every file would take
-// longer than most selections of tests.
+// Regular expressions find both, also in the code that tests and pages quote. Parsing every file
+// would take longer than most selections of tests.
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 
@@ -23,10 +24,13 @@ const BESIDE =
 const PATH =
   /(?<=['"`\s=])(?:\.\.?\/)*[\w-]+[./][\w./-]*(?:\$\{|(?![\w./*{!-]))|(?<=ROOT, ')\w+(?=')/g
 const PATTERN = /'((?:packages|sandbox|test|examples|benchmarks|docs)\/[^'\s]*[*{][^'\s]*)'/g
-/** A constant that only names a path counts as a name that is passed on. */
+/**
+ * An exported constant that holds a path. It is treated like a re-export: only the files that
+ * import the constant depend on that path.
+ */
 const NAMED_PATH = /^export const (\w+) = \w+\(new URL\('([^']*)', import\.meta\.url\)\)$/gm
 
-/** These name the paths of others to sort or to check them, and run none. */
+/** Files that mention paths only to sort or check them. Their strings make no edges. */
 const LISTS_PATHS = /^test\/(runner\/(tiers|steps|graph)\.ts|architecture\/)/
 
 interface Use {
@@ -37,9 +41,9 @@ interface Use {
 
 interface Module {
   readonly uses: Use[]
-  /** The files whose paths it has. */
+  /** The files whose paths it mentions. */
   readonly paths: string[]
-  /** What it passes on, by the exported name. */
+  /** Its re-exports, by the exported name. */
   readonly passed: Map<string, Use>
   /** The files of `export * from`. */
   readonly stars: string[]
@@ -51,6 +55,7 @@ export class Graph {
   readonly #entries = new Map<string, string>()
   readonly #folders = new Map<string, string[]>()
   readonly #modules = new Map<string, Module>()
+  /** For each file, the files that need it directly. */
   readonly #users = new Map<string, Set<string>>()
 
   /** @param given paths from the current folder, with slashes. Some may have been removed. */
@@ -130,8 +135,9 @@ export class Graph {
   }
 
   /**
-   * A path with a placeholder stands for the folder before it. The root stands for nothing, because
-   * it only begins other paths.
+   * The files that a path names: one file, or those in a folder. A template with a placeholder
+   * names the folder before the placeholder. The root names no file, because it only serves as a
+   * prefix.
    */
   #filesAt(path: string): readonly string[] {
     if (this.#files.has(path)) return [path]
@@ -139,7 +145,10 @@ export class Graph {
     return this.#folders.get(folder)?.filter((file) => !file.endsWith('.test.ts')) ?? []
   }
 
-  /** The file itself, and those from which it passes the names on. */
+  /**
+   * The files that an import needs: the imported file, and those from which it re-exports the
+   * names.
+   */
   #providers({ file, names }: Use): string[] {
     const module = this.#modules.get(file)
     if (module === undefined) return [file]
@@ -170,8 +179,9 @@ function codeIn(file: string): string {
 }
 
 /**
- * The product finds its own files by their URL. Its other strings are messages, which may name a
- * page, or paths in a user's project.
+ * Whether the file is source of the product, whose strings make no edges. The product finds its own
+ * files by their URL. Its other strings are messages, which may name a page, or paths in a user's
+ * project.
  */
 function isProduct(file: string): boolean {
   return /^(packages|sandbox)\b.*\/(src|template)\//.test(file)

@@ -1,5 +1,5 @@
-// Plants one fault at a time in the lines that a change has touched, runs the tests that reach it,
-// and lists the faults that none catches.
+// `npm run mutate`: plants one fault (a mutant) at a time in the lines that a change has touched,
+// runs the tests that reach it, and lists the faults that none catches.
 //
 // StrykerJS makes the mutants, but does not run them. It would begin with a run of all tests, which
 // takes an hour here, and it learns nothing of what threads and child processes reach.
@@ -33,7 +33,10 @@ The exit code is 1 if a mutant of the sample was not caught.`
 const IS_CODE = /(?<!\.d|\.test)\.[jt]sx?$/
 const IS_SUPPORT = /(^|\/)test\//
 
-/** The shares of the time for the tests without mutants, and for one mutant. */
+/**
+ * The shares of `--minutes` for the survey, which runs the tests without mutants, and for one
+ * mutant.
+ */
 const SURVEY_SHARE = 1 / 3
 const MUTANT_SHARE = 1 / 10
 
@@ -131,6 +134,8 @@ async function main(): Promise<void> {
         if (verdicts.size > 0 && performance.now() > budgetMs) break
         await judge(mutant)
       }
+      // A test may have failed only because it ran without the rest of its file. The mutants that
+      // such a test caught are tried again, with the whole file.
       const caught = [...verdicts].flatMap(([mutant, one]) =>
         one.is === 'caught' ? [{ mutant, ...one }] : []
       )
@@ -158,8 +163,9 @@ async function main(): Promise<void> {
 }
 
 /**
- * The code of tests is mutated only where a path names it.
- * @param changed or undefined for all lines
+ * The numbers of the lines to mutate, by file. Code in a folder `test` is mutated only if one of
+ * `paths` names such a folder, or a file in it.
+ * @param changed the changed lines by file, or undefined to mutate all lines
  */
 function linesToMutate(
   paths: readonly string[],

@@ -9,6 +9,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { INSTRUMENTER_CONSTANTS } from '@stryker-mutator/api/core'
 import { Instrumenter } from '@stryker-mutator/instrumenter'
 
+/** Files that run in the sandbox or in a browser, whose mutants are written into the text. */
 const IS_TEXT = /\/guest\/.*\.js$|\.aso\.[jt]s$|^examples\/|\/console\/src\/(page|worker)\//
 
 /** A class of an application is known by what it imports. */
@@ -24,7 +25,11 @@ export interface Mutant {
   readonly text?: () => string
 }
 
-/** Replaces the files by those with switches. @param lines counted from 1 */
+/**
+ * Overwrites the files with their instrumented form, and returns the mutants.
+ * @param lines the lines to mutate, by file and counted from 1
+ * @param asText gives no mutant a switch (`--text`)
+ */
 export async function plant(
   lines: ReadonlyMap<string, readonly number[]>,
   asText = false
@@ -48,7 +53,7 @@ export async function plant(
     .map(({ id, fileName: file, location, replacement, mutatorName }) => {
       const source = sources.get(file)!
       const [start, end] = [offsetOf(source, location.start), offsetOf(source, location.end)]
-      // `||` in place of `&&` binds less tightly.
+      // A mutant may replace `&&` by `||`, which binds less tightly and so needs parentheses.
       const inserted = mutatorName === 'LogicalOperator' ? `(${replacement})` : replacement
       const text = () => source.slice(0, start) + inserted + source.slice(end)
       const line = location.start.line + 1
@@ -63,7 +68,7 @@ export async function plant(
     })
 }
 
-/** The mutant is active in the processes that `action` starts. */
+/** Runs `action`. The mutant is active in the processes that it starts. */
 export async function withMutant<T>(
   { id, file, text }: Mutant,
   action: () => Promise<T>

@@ -1,8 +1,8 @@
-// Chooses the test files that are likely to catch a fault in a source file soon. Hundreds depend on
-// most sources, which no sample could run.
+// Chooses the test files that are likely to catch a fault in a source file soon. Most sources are
+// needed by hundreds of test files, too many to run for each mutant.
 import type { Graph } from './graph.ts'
 
-/** So many files are chosen even if they have nothing in common with the source. */
+/** This many test files are chosen even if they have nothing in common with the source. */
 const AT_LEAST = 3
 
 /**

@@ -6,10 +6,11 @@ import { isMainThread } from 'node:worker_threads'
 import { INSTRUMENTER_CONSTANTS } from '@stryker-mutator/api/core'
 
 export interface Entry {
+  /** The mutants that were reached since the previous entry. */
   readonly ids: readonly string[]
   /**
-   * The tests that were running. The entry of another process or thread has none, because those
-   * report each mutant only once.
+   * The tests that were running. Only the main thread of the test process sets this. Other threads
+   * and processes report each mutant once, when they first reach it.
    */
   readonly tests?: readonly string[]
   /** A test that has ended, with its duration. */
@@ -44,7 +45,7 @@ if (isMainThread && String(process.ppid) === process.env.HALLEY_MUTATOR) {
     running.delete(test)
   })
 } else {
-  // It may be killed at any moment, so it reports at once.
+  // A worker or a child process may be killed at any moment, so it reports at once.
   coverage.static = new Proxy(coverage.static, {
     set(counts, id: string, count) {
       if (count === 1) write({ ids: [id] })

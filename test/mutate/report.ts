@@ -5,7 +5,7 @@ import type { Verdict } from './trials.ts'
 
 export interface Outcome {
   readonly verdicts: ReadonlyMap<Mutant, Verdict>
-  /** Also those outside the sample. */
+  /** The mutants that no test reaches, including those outside the sample. */
   readonly unreached: readonly Mutant[]
   readonly total: number
   /** How many test files passed without a mutant. */

@@ -12,15 +12,15 @@ import { type Mutant, withMutant } from './mutants.ts'
 import type { Entry } from './probe.ts'
 
 /**
- * A mutant hangs if a test, or the loading, takes this many times as long as the slowest without
- * it, and the margin besides.
+ * A mutant counts as hanging if a test, or the loading of a file, takes longer than this factor
+ * times the slowest duration without the mutant, plus the margin.
  */
 const HANG_FACTOR = 3
 const HANG_MARGIN_MS = Number(process.env.MUTANT_MARGIN_SECONDS ?? 10) * 1_000
 
 /**
- * So many files share a process. More would save loading, but the time limit of a mutant is checked
- * only between processes.
+ * At most this many test files share a process. More would save loading, but the time limit of a
+ * mutant is checked only between processes.
  */
 const FILES_AT_ONCE = 4
 
@@ -30,11 +30,14 @@ interface Surveyed {
   /** The duration of each test, by its name. */
   readonly tests: Map<string, number>
   /**
-   * The tests that reach each mutant. All may depend on what the file reaches outside of its tests,
-   * or in another thread.
+   * The names of the tests that reach each mutant, by its id. `all` means that the mutant was
+   * reached outside of a test, or in another thread, so that any test of the file may depend on it.
    */
   readonly reached: Map<string, Set<string> | 'all'>
-  /** Its tests fail unless they all run. */
+  /**
+   * Set if some of the file's tests fail when they run without the others. It then always runs
+   * whole.
+   */
   isIndivisible?: true
 }
 
@@ -43,7 +46,7 @@ type Selection = ReadonlyMap<string, ReadonlySet<string> | 'all'>
 
 export type Verdict =
   | { readonly is: 'caught'; readonly by: string; readonly suspects: Selection }
-  /** `untried` counts the files that reach it, but for which its time did not suffice. */
+  /** `untried` counts the files that reach the mutant, but that did not run for lack of time. */
   | { readonly is: 'survived'; readonly untried: number }
   | { readonly is: 'unreached' }
 
@@ -94,6 +97,7 @@ export class Trials {
     return left
   }
 
+  /** Fills `surveyed` from the log that probe.ts wrote while `files` ran, in this order. */
   #learn(files: readonly string[], log: string): void {
     const entries = log.split('\n').flatMap((line): Entry[] => (line ? [JSON.parse(line)] : []))
     const loadings = files.map((file) => `${LOADING}${file}`)
@@ -132,8 +136,8 @@ export class Trials {
   }
 
   /**
-   * The surveyed files that reach the mutant. Without a switch, that is unknown, so all are
-   * returned.
+   * The surveyed files that reach the mutant. That is unknown for a mutant without a switch
+   * (mutants.ts), so all are returned for it.
    */
   reaching({ id, text }: Mutant, files: readonly string[]): string[] {
     return files.filter((file) =>
@@ -141,7 +145,11 @@ export class Trials {
     )
   }
 
-  /** @param files the nearest first @param limitMs after which no further process starts */
+  /**
+   * Runs the tests that reach the mutant, until one fails.
+   * @param files the test files, the nearest first
+   * @param limitMs after this time, no further process starts
+   */
   async judge(mutant: Mutant, files: readonly string[], limitMs: number): Promise<Verdict> {
     const testsOf = (file: string) => {
       const { reached, isIndivisible } = this.surveyed.get(file)!
@@ -168,9 +176,9 @@ export class Trials {
   }
 
   /**
-   * A test may fail only because it ran without the others of its file. This runs the tests that
-   * caught the mutants without any, and returns the files where they fail. Those run as a whole
-   * from now on.
+   * A test may fail only because it ran without the others of its file. So this runs the tests that
+   * caught mutants again, without a mutant, and returns the files in which they still fail. Those
+   * files run whole from now on.
    */
   async indivisible(selections: readonly Selection[]): Promise<Set<string>> {
     const found = new Set<string>()

@@ -1,6 +1,6 @@
-// The promises of Comet (Geambasu et al., "Comet: An Active Distributed Key-Value Store", OSDI
-// 2010), one by one. The headings name the parts of the paper. The tests run the cores with plain
-// functions as handlers, because the sandbox has tests of its own.
+// Tests the promises of Comet (Geambasu et al., "Comet: An Active Distributed Key-Value Store",
+// OSDI 2010), one by one. The headings name the parts of the paper. The tests run the cores with
+// plain functions as handlers, because the sandbox has tests of its own.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { decodeValue, encodeValue, type Value } from '@halley/model'

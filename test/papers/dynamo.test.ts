@@ -1,6 +1,6 @@
-// The promises of Dynamo (DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store",
-// SOSP 2007), one by one, with the section of each. The tests run the cores. Where Halley differs
-// from Dynamo, the name of the test says so.
+// Tests the promises of Dynamo (DeCandia et al., "Dynamo: Amazon's Highly Available Key-value
+// Store", SOSP 2007), one by one, with the section of each. The tests run the cores. Where Halley
+// differs from Dynamo, the name of the test says so.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { merge, recordOverflow, VECTOR_ENTRIES } from '@halley/model'
@@ -10,7 +10,7 @@ import { record, show, showVector } from '../../packages/dht/model/test/words.ts
 import { contextOf, told, values } from '../../packages/dht/request-path/test/words.ts'
 import { Cluster } from '../support/cluster.ts'
 
-/** Dynamo's put always has a context. This is that of a get that found nothing. */
+/** Dynamo's put always has a context. This is the context of a get that found nothing. */
 const UNINFORMED = { context: {} }
 
 /** The nodes that hold a copy of the key. */
@@ -132,7 +132,7 @@ describe('Dynamo 4.4: versions are tracked by vectors; what follows replaces, wh
     for (const peer of 'BC') cluster.cut('A', peer)
     cluster.put('A', 'k', [1])
     cluster.kill('A')
-    // B was not in the first put's quorum: to it the next put is the first.
+    // B was not in the first put's quorum: so it treats the next put as the first.
     const seen = contextOf(cluster.put('B', 'k', [1]))
     cluster.put('B', 'k', [1, -1], { context: seen })
     for (const peer of 'BC') cluster.heal('A', peer)

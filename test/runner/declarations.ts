@@ -16,7 +16,7 @@ type Declare = (...words: unknown[]) => unknown
 
 interface Recording {
   readonly declarations: (() => unknown)[]
-  /** The functions of the suites in it. Each may be asynchronous. */
+  /** The running functions of the suites that it declares. Each may be asynchronous. */
   readonly suites: Promise<unknown>[]
 }
 
@@ -65,7 +65,11 @@ function replay({ declarations }: Recording): void {
   else for (const declare of declarations) declare()
 }
 
-/** @param prepare changes the arguments of a call that is recorded */
+/**
+ * Wraps a function of `node:test`. While a file loads, a call is recorded for later. At other times
+ * it is passed on.
+ * @param prepare changes the arguments of a call that is recorded
+ */
 function recorded(
   declare: Declare,
   prepare = (words: unknown[], _parent: Recording) => words
@@ -81,8 +85,8 @@ function recorded(
 }
 
 /**
- * Node reports the line that calls it as the place of a test. This returns a function that seems to
- * be in the line of the test file.
+ * Node reports the caller of `test()` as the location of a test, which would be this module. So
+ * this returns a function that calls `declare`, compiled with the name and line of the test file.
  */
 function fromPlaceOfCaller(declare: Declare): (words: unknown[]) => unknown {
   const [_here, _recorded, caller] = getCallSites(3)

@@ -18,8 +18,8 @@ registerHooks({
  */
 export async function loadAsSuite(file: string, prepare: () => void): Promise<() => void> {
   const declareTests = await recordFile(() => import(pathToFileURL(file).href))
-  // Every selection by name includes the names that end with `.ts` (job.ts). The colon keeps that
-  // from selecting all tests of the suite.
+  // Every selection by name includes the names that end with `.ts` (job.ts). Without the colon, the
+  // suite's name would match, which would select all its tests.
   return () =>
     describe(`${file}:`, () => {
       // A suite in which nothing is selected does not run. Its hooks have to, because they close

@@ -15,8 +15,8 @@ export function startGroup(
 }
 
 /**
- * Gives the group the lowest priority. Linux shares the cores among sessions first, and each group
- * is one: see autogroup in sched(7).
+ * Gives the group the lowest priority. Linux divides the cores among sessions first, and each group
+ * is a session, so the session's priority is lowered too: see autogroup in sched(7).
  */
 export function giveWay({ pid }: ChildProcess): void {
   if (pid === undefined) return

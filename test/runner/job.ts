@@ -1,5 +1,5 @@
-// Runs one job: a step, or some test files. Whatever the job does, it ends with a result, and none
-// of its processes is left.
+// Runs one job: a step (a check that is a program of its own, steps.ts), or some test files.
+// Whatever the job does, it ends with a result, and none of its processes is left.
 //
 // Node has a time limit for single tests, but none for files. Its own runner waits forever if a
 // file loops, leaves something open, or starts a process that holds its output. So each job has a
@@ -60,10 +60,12 @@ export interface Observer {
   onFailure?(): void
 }
 
+/** A job of test files is ended if no test begins or ends for this long. */
 const SILENCE_S = Number(process.env.TEST_SILENCE_SECONDS ?? 600)
 
 /**
- * The limit of a single test. That of silence is longer, because the message of a test says more.
+ * The time limit of a single test. It is shorter than `SILENCE_S`, because a test that times out
+ * gives a more useful message than a job that is ended.
  */
 const TEST_MS = 9 * 60_000
 
@@ -159,7 +161,10 @@ export async function runJob(
   return result
 }
 
-/** The CPU time of the jobs that have ended. */
+/**
+ * The CPU time of all jobs that have ended. Linux shows only the total of all children, so a job's
+ * own time is the increase at its exit.
+ */
 let chargedSeconds = 0
 
 /** Runs the process group. A `fault` says why it had to be ended. */

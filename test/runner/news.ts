@@ -13,7 +13,10 @@ export function tell(news: News): void {
 }
 
 export interface News {
-  /** What keeps the tests of a file from starting, until the next such news or `started`. */
+  /**
+   * Starts the limit on a file's start (start-limit.ts). The text is the explanation to print if
+   * the limit is exceeded. The limit runs until the next `starting` or `started`.
+   */
   readonly starting?: string
   readonly started?: true
   /** The names of the tests that are running, from the outermost. */

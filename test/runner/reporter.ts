@@ -14,8 +14,8 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
   /** The files for which no test has been reported. */
   const empty = new Set<string>()
   /**
-   * The levels of nesting at which something has failed in the suites that are not reported yet. A
-   * suite comes after its tests.
+   * The nesting levels at which a test has failed, and whose enclosing suite is not yet reported.
+   * Node reports a suite after its tests.
    */
   const failedLevels = new Set<number>()
   let current = ''
@@ -34,8 +34,8 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
       failedLevels.add(data.nesting)
       const { error } = data.details
       const thrown = error.cause instanceof Error ? error.cause : undefined
-      // A suite that has thrown nothing fails because of a test in it, or is cancelled with the
-      // suite around it. Those are reported.
+      // A suite that fails without throwing is not reported. Either a test in it has failed, or it
+      // was cancelled with the suite around it, and that failure is reported instead.
       const isPlaceholder = isOfRunner && data.nesting > 0
       if (data.details.type === 'suite' && !thrown && (hasFailedInside || isPlaceholder)) continue
       tell({ failed: { where, message: (thrown ?? error).message } })

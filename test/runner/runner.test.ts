@@ -1,5 +1,5 @@
 // Tests that `npm test` cannot pass by accident, and that it ends and names the culprit, whatever
-// hangs.
+// hangs. The files in `samples` are test files that misbehave on purpose.
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -3,7 +3,8 @@
 //
 // Tests with real nodes spend much of their time waiting. With one job for each core they leave the
 // cores idle, and with any fixed larger number the jobs that compute starve the nodes. The time
-// that is still idle goes to fillers, which run one at a time, at the lowest priority.
+// that is still idle goes to fillers: jobs that do not depend on real time, such as simulations.
+// They run one at a time, at the lowest priority.
 import { availableParallelism, cpus } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
 import type { Job } from './job.ts'
@@ -12,7 +13,7 @@ export const CORES = availableParallelism()
 
 /**
  * Bounds the load when waiting jobs wake up. With twice as many jobs as cores, nodes were paused
- * long enough to doubt their peers.
+ * long enough to suspect that their peers had failed.
  */
 export const MAX_JOBS = Math.ceil(1.5 * CORES)
 

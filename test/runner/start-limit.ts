@@ -15,8 +15,8 @@ const SAMPLE_MS = 500
 const COMPUTING_FACTOR = 6
 
 /**
- * Calls `onExceeded` with what the process has done instead. Returns a function that lifts the
- * limit.
+ * Starts the limit, and returns a function that lifts it. If the process exceeds the limit,
+ * `onExceeded` gets the reason, such as "been idle for 10 s".
  */
 export function limitStart(
   pid: number,

@@ -5,20 +5,32 @@ import { PART_NAMES } from '../support/parts.ts'
 import type { Job, Tier } from './job.ts'
 
 /**
- * Each further checker would repeat much of the first one's work, and other jobs fill the cores.
+ * tsc runs with one checker thread. Each further one would repeat much of the first one's work, and
+ * other jobs fill the cores.
  */
 const TSC = 'node node_modules/typescript/bin/tsc --checkers 1'
 
-/** A release simulates worlds that nobody has run before. */
+/**
+ * The first seed of the release tier's simulations. It is random, so each release tries new worlds.
+ */
 const FRESH = randomInt(1_000_000, 1_000_000_000)
 
-/** A filler may have to wait for all other jobs of its tier. */
+/**
+ * Added to the time limit of a filler (schedule.ts), which may have to wait for all other jobs of
+ * its tier.
+ */
 const WAIT_MINUTES = { long: 45, release: 120 }
 
-/** Variants of the parts that run with each change, and the large networks. */
+/**
+ * The parts of `npm run nat` that only the release tier runs: variants of the long tier's parts,
+ * and the large networks.
+ */
 const FURTHER_NAT =
   /ring|no-relay|firewalls|slow-line-gap|open-network|operating|production-ipv4|lookups|rendezvous|crawl|swarm|mainline-(?:pair|crowd)/
-/** It mostly waits, for minutes. The part `manual` has a smaller form of it. */
+/**
+ * The part of `npm run interop` that only the release tier runs, because it waits for minutes. The
+ * part `manual` has a smaller form of it.
+ */
 const FURTHER_INTEROP = /transmissions/
 
 export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
@@ -47,7 +59,7 @@ export const STEPS: Readonly<Record<Tier, readonly Job[]>> = {
     simulation('odd', 1, 10)
   ],
   release: [
-    // The simulator checks that every way of a request was taken only in runs of 300 seeds or more.
+    // The simulator checks that every request path was used only in runs of 300 seeds or more.
     simulation('plain', FRESH, 1_000, WAIT_MINUTES.release),
     simulation('plain', FRESH + 1_000, 1_000, WAIT_MINUTES.release),
     simulation('ordered', FRESH, 1_000, WAIT_MINUTES.release),

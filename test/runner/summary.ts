@@ -13,7 +13,8 @@ export interface Run {
 }
 
 /**
- * How the reason of a skip begins if no installation would help, as in "this machine has no ::1".
+ * The prefix of a skip's reason if no installation would help, as in "this machine has no ::1". CI
+ * allows only such skips.
  */
 const BEYOND_THE_MACHINE = 'this machine '
 

@@ -21,7 +21,7 @@ const GRACE_MS = Number(process.env.TEST_SILENCE_SECONDS ?? 600) * 50
 const files = process.argv.splice(2)
 
 /**
- * Tells which tests are running. A reporter would learn of a test too late, if that blocks the
+ * Tells the runner which tests are running. A reporter would never learn of a test that blocks the
  * thread.
  */
 function tellProgress(): void {
@@ -41,8 +41,8 @@ function tellProgress(): void {
 }
 
 /**
- * Returns a function that charges everything from then on to another file. The first file also pays
- * for the start of the process.
+ * Reports the wall and CPU time of each file to the runner. Returns the function to call when the
+ * next file begins. The first file also pays for the start of the process.
  */
 function tellCosts(): (next: string) => void {
   let since = { file: files[0] as string, wall: 0, cpu: 0 }

@@ -94,8 +94,8 @@ const SLOW: readonly string[] = [
 ]
 
 /**
- * Files that take so long that only a release waits for them. A cheaper test or a foreign client
- * covers each subject with every change.
+ * Files that take so long that only the release tier runs them. In the other tiers, a cheaper test
+ * or another project's client covers the same subject.
  */
 const SLOWEST: readonly string[] = [
   'examples/{agent/killed,shared-document/browsers,test/{pages,readmes}}.test.ts',
@@ -119,8 +119,8 @@ const SLOWEST: readonly string[] = [
 ]
 
 /**
- * Shows that a file has tests for the release tier (support/release.ts), which it runs besides
- * those of its own tier.
+ * Matches a file with tests that are tagged `[release]` (support/release.ts). The release tier runs
+ * those tests, and the file's own tier runs the others.
  */
 const TAGGED = /\[release\]['"`]|\bforReleaseIf\(/
 
@@ -132,6 +132,7 @@ const SIMULATED = `{${[
   'test/{features,generated/{differential,merges},papers/comet,releases/released/programs}/**'
 ].join(',')}}`
 
+/** The tests of the pure packages, and of the node's cores. */
 const CORES = `{${[
   'packages/*/{basics,model,membership,objects,order,request-path,replication,simulator}/test/**',
   'packages/node/node/test/cores/**'
@@ -245,7 +246,7 @@ function find(patterns: readonly string[]): Set<string> {
   )
 }
 
-/** Whether the file matches, or a test helper that it imports. */
+/** Whether the pattern occurs in the file, or in a test helper that it imports. */
 function uses(pattern: RegExp, file: string, seen = new Set<string>()): boolean {
   // Test texts also quote imports of files that do not exist.
   if (seen.has(file) || !existsSync(file)) return false

@@ -9,7 +9,7 @@ export const NO_OPENSSL =
 
 export const EC = ['ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1']
 
-/** `make` replaces the files. */
+/** Writes a certificate and its key, and returns their paths. `make` replaces both files. */
 export function certify(t: TestContext) {
   const folder = temporaryFolder(t)
   const [cert, key] = [join(folder, 'cert.pem'), join(folder, 'key.pem')]

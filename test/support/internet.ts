@@ -61,7 +61,7 @@ interface Line {
 }
 
 /**
- * The public address of a host from 1 to 255. No two hosts share a /16. Not every range would do:
+ * The public address of a host from 1 to 255. No two hosts share a /16. Not every range works:
  * libtorrent's DHT ignores 11.0.0.0/8.
  */
 export const ip4 = (host: number): string => `12.${host}.0.2`
@@ -267,8 +267,8 @@ export class Internet {
   }
 
   /**
-   * Begins a gap, in which the line of a server or a router loses every packet, and nobody is told.
-   * Returns a function that ends it.
+   * Makes the line of a server or a router lose every packet, without telling either end. Returns a
+   * function that ends this gap.
    */
   interrupt(machine: Machine): () => void {
     const { device, host } = this.#lineOf(machine)
@@ -292,8 +292,8 @@ export class Internet {
   }
 
   /**
-   * Applies a rule of nftables to each packet that arrives from the backbone, in place of the last
-   * one.
+   * Applies a rule of nftables to each packet that arrives from the backbone, and removes the rule
+   * of the previous call.
    */
   filter(rule: string, machines: Iterable<Machine> = this.#lines.keys()): void {
     for (const machine of machines) {
@@ -308,7 +308,7 @@ export class Internet {
   }
 
   /**
-   * Puts this round trip between the servers and routers. Each link is led through wirefilter,
+   * Sets the round-trip time between the servers and routers. Each link is led through wirefilter,
    * because not every kernel has netem.
    */
   delay(ms: number): void {
@@ -428,8 +428,9 @@ function networkOf(pid: number | 'self'): string {
   return readlinkSync(`/proc/${pid}/ns/net`)
 }
 
-// nftables knows port-restricted and symmetric routers itself. For the other two, what comes to a
-// port is sent on to the machine that sent from there last.
+// The nftables rules of a router. Plain masquerading gives port-restricted and symmetric NAT. For
+// full-cone and restricted NAT, a packet that arrives at a port is forwarded to the machine that
+// last sent from that port.
 function rulesOf(kind: Router): string {
   const isOpen = kind === 'full-cone' || kind === 'restricted'
   const known = kind === 'restricted' ? 'ip saddr @contacted ' : ''

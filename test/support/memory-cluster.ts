@@ -1,4 +1,4 @@
-// Nodes with real cores, driver and client over the memory twins of network and storage, in one
+// Nodes with real cores, driver and client over the in-memory network and storage, in one
 // process.
 import { after, before, type TestContext } from 'node:test'
 import { wallMs } from '@halley/clock'
@@ -48,7 +48,7 @@ export interface Cluster extends AsyncDisposable {
   /** How often the overlay was asked for the nodes of a key. */
   readonly lookups: number
   member(at: number): Member
-  /** SIGKILL: silence at once, and the disk as it was synced. */
+  /** Acts like SIGKILL: the node falls silent at once, and its disk keeps only what was synced. */
   kill(at: number): void
   restart(at: number): void
   stop(): Promise<void>
@@ -57,7 +57,10 @@ export interface Cluster extends AsyncDisposable {
 /** The options of all nodes, or of each. */
 type Tuning = Partial<NodeOptions> | ((at: number) => Partial<NodeOptions>)
 
-/** Clusters of three for the tests of a file, on one sandbox; each ends with its test. */
+/**
+ * Returns a function that starts a cluster of three, which ends with its test. Call this once at
+ * the top of a file: it registers the hooks of a sandbox that all the file's clusters share.
+ */
 export function clusters(): (t: TestContext, tuning: Tuning) => Cluster {
   let sandbox: Sandbox
   before(async () => {

@@ -22,10 +22,15 @@ interface Modification {
 }
 
 const modifications = new WeakMap<Node, Modification>()
+/** The modification for the node that is starting. The node's first step binds it to that node. */
 let starting: Modification | undefined
-/** Below the ids that nodes draw. */
+/**
+ * The id of the next message of `ask`. These ids are lower than those that nodes draw themselves.
+ */
 let nextId = 1_000
 
+// Importing this module patches `step` of every node in the process. Nodes without a modification
+// behave as before.
 const { step } = Node.prototype
 Node.prototype.step = function (this: Node, input: Input, now: number, wall?: number) {
   if (!modifications.has(this) && starting !== undefined) modifications.set(this, starting)

@@ -1,3 +1,4 @@
+// A guard for tests that loop over a list.
 import assert from 'node:assert/strict'
 
 /**

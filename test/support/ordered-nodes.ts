@@ -14,7 +14,7 @@ import {
 } from '../../packages/interfaces/library/src/index.ts'
 import { eventually, LIMIT_MS, until } from './wait.ts'
 
-/** Each put draws the next number. */
+/** An object that answers each put with the next number. */
 export const TICKETS =
   'export default { n: 0, onGet() { return this.n }, onUpdate() { comet.answer(++this.n); return this } }'
 
@@ -31,9 +31,10 @@ const TUNING = {
 /** For a node whose requests are expected to fail. */
 export const IMPATIENT: CreateNodeOptions = { tuning: { requestTimeoutMs: 1_500 } }
 
+/** The value that `damage` looks for in the data file. */
 export const PRECIOUS = 'a value that can be found in the file'
 
-/** Changes a bit wherever the data file has the value. */
+/** Flips a bit in each occurrence of `PRECIOUS` in the data file of a stopped node. */
 export async function damage(folder: string): Promise<void> {
   // Opening the database moves its last writes into the data file.
   await (await openLmdbStorage({ folder })).close()
@@ -131,8 +132,8 @@ export class Nodes {
   }
 
   /**
-   * Waits until the leaders have spread, which each does once its members have been the same for
-   * three seconds.
+   * Waits until no group has changed its leader for 4.5 s. Leadership spreads over the nodes once a
+   * group's members have been the same for three seconds.
    */
   async settled(): Promise<void> {
     let [former, since] = ['', 0]
@@ -143,9 +144,7 @@ export class Nodes {
     }, 'the leaders to stay')
   }
 
-  /**
-   * Creates the object `tickets`, and waits for whole groups, and for a ring that has every node.
-   */
+  /** Waits until a ring has every node, creates the object `tickets`, and waits for `whole`. */
   async found(members = 3): Promise<void> {
     const knowsAll = (node: HalleyNode): boolean =>
       (node.ring()?.members.length ?? this.all.length) >= this.all.length
@@ -154,7 +153,9 @@ export class Nodes {
     await this.whole(members)
   }
 
-  /** Restarts the leader of the first group with the precious value damaged. Returns its name. */
+  /**
+   * Restarts the leader of the first group with `PRECIOUS` damaged on its disk. Returns its name.
+   */
   async damageLeader(): Promise<string> {
     const leader = this.nameOf((await this.at('a').lookup('ordered group 0'))[0])
     await this.stop(leader)

@@ -1,5 +1,5 @@
-// For commands whose parts need installed programs, and a network namespace each: `npm run interop`
-// and `npm run nat`.
+// What `npm run interop` and `npm run nat` share. Each consists of named parts, and each part runs
+// in a network namespace of its own and needs installed programs.
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 

@@ -1,5 +1,5 @@
-// Checks that a WebSocket server queues no pong for each ping, which a client that does not read
-// could use to fill its memory.
+// Checks that a WebSocket server does not queue a pong for every ping. Otherwise a client that
+// pings and never reads could fill the server's memory.
 import assert from 'node:assert/strict'
 import type { WebSocket } from 'ws'
 import { until } from './wait.ts'

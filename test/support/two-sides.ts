@@ -1,4 +1,5 @@
-// An object under the key `k` on two nodes, each of which can write while they are apart.
+// A test network of two nodes, `left` and `right`, with an object under the key `k`. Each node
+// accepts writes while the two are partitioned, so tests can create conflicting versions.
 import assert from 'node:assert/strict'
 import {
   createTestNetwork,
@@ -30,8 +31,8 @@ export async function twoSides(code: string | undefined, options: TestNetworkOpt
       await network.advance('1m')
     },
     /**
-     * Heals the partition, and waits until the siblings have met, but not until the merge in the
-     * background.
+     * Heals the partition, and waits until the right node holds both versions. It does not wait for
+     * the background merge.
      */
     async meet(key = 'k') {
       network.heal()
@@ -40,7 +41,10 @@ export async function twoSides(code: string | undefined, options: TestNetworkOpt
         await network.advance(20)
       }
     },
-    /** The left node is down for so long, and then meets the other. */
+    /**
+     * Crashes the left node, restarts it after `duration`, and gives the two a minute to exchange
+     * their versions.
+     */
     async returnAfter(duration: string) {
       left.crash()
       await network.advance(duration)

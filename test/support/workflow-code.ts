@@ -6,8 +6,9 @@ export const LEDGER = `export default class Ledger {
 }`
 
 /**
- * Waits for the signal `answer`, and fails at an answer without a `by`, unless `by` reads it
- * otherwise.
+ * The text of a workflow that waits for the signal `answer`. By default, it throws if the answer
+ * has no `by`. The options replace pieces of its code: `by` reads the answer, `first` is the first
+ * line in the ledger, and `more` is appended.
  */
 export function approveText({
   by = 'answer.by.toUpperCase()',

@@ -1,5 +1,5 @@
-// The simulator's world without chance: no message is lost, no disk fails, and work takes no time.
-// Tests of the cores script it.
+// The simulator's world without randomness: no message is lost, no disk fails, and work takes no
+// time. Tests of the cores script it.
 
 import assert from 'node:assert/strict'
 import { createPrng, type Millis } from '@halley/basics'
@@ -42,7 +42,7 @@ export class PerfectDisk extends Disk {
     this.#agenda = agenda
   }
 
-  /** The store is durable on return. */
+  /** Stores a record. It is durable when this returns. */
   write(store: Store): void {
     this.store(store, assert.ok)
     this.#agenda.run(0)

@@ -1,3 +1,5 @@
+// Tests a node that runs out of file descriptors. Most assertions are in host.ts, which runs as a
+// process of its own, with a low limit and in a network namespace.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import test from 'node:test'

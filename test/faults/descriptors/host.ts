@@ -1,5 +1,6 @@
-// A program that hosts a node and its gateway, and runs out of file descriptors. It listens on all
-// addresses and uses mDNS, so it needs a network namespace. Its first argument is the data folder.
+// The program of descriptors.test.ts. It hosts a node and its gateway, and runs out of file
+// descriptors. It listens on all addresses and uses mDNS, so it needs a network namespace. Its
+// first argument is the data folder.
 import assert from 'node:assert/strict'
 import { closeSync, openSync } from 'node:fs'
 import { connect } from 'node:net'

@@ -23,8 +23,8 @@ export async function backUp(cluster: Cluster): Promise<Backup | undefined> {
 }
 
 /**
- * Overwrites an object after a backup, and brings it back. No client uses its key, so their
- * histories must show nothing of this.
+ * Overwrites an object after a backup, and restores it from that backup into the running cluster.
+ * No client uses its key, so the clients' histories must not be affected.
  */
 export async function restoreLive(cluster: Cluster, isOrdered: boolean): Promise<void> {
   const key = `restored-${Math.round(performance.now())}`
@@ -44,8 +44,8 @@ export async function restoreLive(cluster: Cluster, isOrdered: boolean): Promise
 }
 
 /**
- * Restores the backups since the last call, each into an empty node. Returns all that `read` finds
- * there.
+ * Restores each backup that was taken since the last call into an empty node, and calls `read` with
+ * that node's URL. Returns the results of all these calls.
  */
 export async function restoreEach<T>(
   cluster: Cluster,

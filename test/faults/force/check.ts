@@ -1,5 +1,5 @@
 // Consistency checkers for the fault tests. Each examines the clients' history for one kind of
-// anomaly.
+// anomaly. history.ts defines the terms: calls, tags and the uses of keys.
 import { type Call, type History, type Shown, shownTo, tagOf, usageOf } from './history.ts'
 
 export interface Violation {
@@ -32,8 +32,8 @@ export function checkRestored(
         ? { ...call, answer }
         : call
     )
-  // A write that was only read may have begun after its node was copied, which is the same as on a
-  // damaged disk.
+  // `damaged` excuses the loss of a write that a get returned, but that was not acknowledged before
+  // the backup began. Such a write may have reached its node only after that node was copied.
   return check({ calls: known, lastLook, calm: [], damaged: true }).map((found) => ({
     ...found,
     message: `after a restore: ${found.message}`
@@ -92,10 +92,10 @@ const agreed: Checker = ({ key, lastLook }) => {
   ]
 }
 
-// No write is lost that was acknowledged, or returned by a get. At the end, it can be read, or a
-// later write has superseded it. That later write has to be safe in the same sense, or be a delete,
-// and its client must have seen the earlier one. A put without a context need not have seen it, but
-// must not have succeeded before the earlier one began.
+// A write that was acknowledged, or that a get returned, must be safe at the end. It is safe if it
+// can still be read, or if a delete or a safe put has superseded it. A write with a context
+// supersedes the writes that its client had read. A put without a context may supersede any write
+// that began before the put was acknowledged.
 const kept: Checker = (story) => {
   const { key, calls, lastLook, history } = story
   const final = new Set(lastLook.flatMap(shownTo).flatMap(({ tags }) => tags))
@@ -184,7 +184,8 @@ const fresh: Checker = ({ key, calls, history }) => {
   })
 }
 
-// Concurrent versions have one value only if all of them were put without a context.
+// A get that finds concurrent versions may return a single `value` only if all of them were put
+// without a context. Otherwise it has to report a conflict.
 const conflicts: Checker = ({ key, calls, lastLook, byId }) => {
   const hasContext = ({ basis }: Call): boolean => {
     const answer = basis === undefined ? undefined : byId.get(basis)?.answer
@@ -227,8 +228,8 @@ function namedBy({ byId }: Story, { basis }: Call): Set<string> {
 }
 
 /**
- * The tags that can be read at the end, and those that a delete or a put with a safe tag may have
- * superseded.
+ * The tags that count as not lost (see `kept`): those that can be read at the end, and those that a
+ * delete or a put with a safe tag may have superseded.
  */
 function safeTags(
   { key, calls, byId }: Story,

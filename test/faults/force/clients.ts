@@ -4,7 +4,10 @@ import { setTimeout } from 'node:timers/promises'
 import type { Prng } from '@halley/basics'
 import { type Answer, type Call, type Shown, shownTo, usageOf } from './history.ts'
 
-/** Longer than a node takes to answer that it has failed. */
+/**
+ * The timeout of a patient client. It is longer than a node takes to answer that a request has
+ * failed.
+ */
 const PATIENT_MS = 25_000
 
 /**
@@ -82,7 +85,7 @@ export async function work(
 
   async function write(tag: string, basis: Call): Promise<void> {
     const { key } = basis
-    // Mostly not the node that answered the read. A context is valid at every node.
+    // The write usually goes to another node than the read did. A context is valid at every node.
     const node = prng.pick(names)
     const use = usageOf(key)
     if (use === 'deleted' && shownTo(basis).length > 0 && prng.chance(0.4)) {

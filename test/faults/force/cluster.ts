@@ -10,8 +10,8 @@ import { acquainted, Processes, type Started } from './processes.ts'
 import { Proxies } from './proxies.ts'
 
 /**
- * Outgoing sockets are not bound to this address. So a node's port stays free while the node is
- * down.
+ * The address on which the nodes listen. Outgoing sockets use 127.0.0.1 instead, so none takes the
+ * port of a node that is down.
  */
 const HOST = '127.0.0.2'
 
@@ -28,6 +28,7 @@ const HEALTHY_MS = 600_000
 interface Member {
   readonly port: number
   readonly proxyPort: number
+  /** Its process, while it runs. */
   up?: Started
   paused: boolean
   /** The last part of its stderr. */
@@ -42,7 +43,7 @@ export interface ClusterSettings {
   readonly flags?: readonly string[]
   /** Whether `setClock` works. Nodes then take longer to start. */
   readonly hasClocks?: boolean
-  /** The same for `setDiskDelay`. */
+  /** Whether `setDiskDelay` works. Nodes then take longer to start, too. */
   readonly hasSlowDisks?: boolean
   /** The program. Default: that of this checkout. */
   readonly launcher?: string | undefined
@@ -53,7 +54,8 @@ export class Cluster {
   readonly proxies: Proxies
   readonly processes: Processes
   /**
-   * Things that a node must never do: exit by itself, write an error to stderr, or stay unhealthy.
+   * The failures found so far, such as a node that exited by itself, wrote an error to stderr, or
+   * stayed unhealthy. These are not the injected faults of faults.ts. Each fails the run.
    */
   readonly faults: string[] = []
   /** The backups that have not been restored yet. */
@@ -188,7 +190,7 @@ export class Cluster {
     assert.equal(code, 0, `halley leave ${id}: ${err}`)
   }
 
-  /** Runs a command of halley. Returns whether it has succeeded; a failure is a fault. */
+  /** Runs a command of halley. Returns whether it has succeeded; a failure is added to `faults`. */
   async command(...words: readonly string[]): Promise<boolean> {
     const { code, err } = await this.processes.run(...words)
     if (code !== 0) this.faults.push(`halley ${words.join(' ')} ended with ${code}: ${err}`)
@@ -237,9 +239,9 @@ export class Cluster {
   }
 
   /**
-   * Waits until each node has said that another one may be stopped, as
-   * `halley health --before-stop` asks. If that takes too long, it is a fault. Nodes that have
-   * ended by themselves are started again.
+   * Waits until each node reports that another node may safely be stopped, which is the check of
+   * `halley health --before-stop`. A timeout is added to `faults`. Nodes that have exited by
+   * themselves are started again.
    */
   async healthy(): Promise<void> {
     const deadline = performance.now() + HEALTHY_MS

@@ -17,14 +17,14 @@ const FILE = 'halley.mdb'
 
 const PAGE_BYTES = 4096
 
-/** Where an LMDB page has its flags, and two of them. */
+/** The offset of the flags in an LMDB page. `BRANCH` and `LEAF` are two of those flags. */
 const FLAGS_AT = 18
 const BRANCH = 1
 const LEAF = 2
 
 /**
- * Forbids the process to make any file longer than its data file is. To the node, this looks like a
- * full disk.
+ * Forbids the process to make any file longer than its data file is now. To the node, this looks
+ * like a full disk.
  */
 export function fillDisk(pid: number | undefined, folder: string): void {
   limitFiles(pid, String(statSync(join(folder, FILE)).size))

@@ -1,5 +1,5 @@
-// The faults that can be injected into a cluster of real nodes. Each returns a function that heals
-// it.
+// The faults that can be injected into a cluster of real nodes. A fault's `strike` begins it, and
+// returns a `Struck`, whose `heal` ends it.
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -11,7 +11,7 @@ import { copyFolder, damageFile, fillDisk, freeDisk, lockDisk, removeData } from
 
 /** A fault that has begun. */
 export interface Struck {
-  /** A description. */
+  /** A description for the report. */
   readonly what: string
   /** The nodes that need not answer while the fault lasts. */
   readonly out: readonly string[]
@@ -355,7 +355,10 @@ function restoreOf(name: string, isOrdered: boolean): Fault {
   }
 }
 
-/** A paused process still finishes the system calls that it has begun. */
+/**
+ * How long to wait between pausing a node and copying its folder. A paused process still finishes
+ * the system calls that it has begun.
+ */
 const SETTLE_MS = 300
 
 const olderCopy: Fault = {
@@ -372,8 +375,8 @@ const olderCopy: Fault = {
     const heal = async (): Promise<void> => {
       await cluster.kill(name)
       copyFolder(copy, folder)
-      // A log that began after the copy does not belong to it. The node would refuse to start, and
-      // ask for this.
+      // If the node began its write-ahead log after the copy was made, the log does not match the
+      // copy. The node would refuse to start, and ask the operator to remove the log.
       if (!existsSync(join(copy, 'halley.log')))
         await rm(join(folder, 'halley.log'), { force: true })
       await rm(copy, { recursive: true })
@@ -423,7 +426,7 @@ export function drawFaults(prng: Prng, names?: readonly string[], all = FAULTS):
   return some(meant.length, meant, prng)
 }
 
-/** What happens to a cluster in operation, in this order. */
+/** The faults of `npm run force -- operate`, in their order. */
 export const OPERATION = ['restart', 'kill', 'partition', 'full-disk', 'read-only', 'replace']
 
 /** The faults of this name: a restart of each node, or one fault. */

@@ -1,5 +1,5 @@
 // Real nodes with small file systems of their own, which fill up. The nodes keep serving, and write
-// again once there is room. The tests need the right to mount in a namespace of its own.
+// again once there is room. The tests need the right to mount in a namespace of their own.
 import assert from 'node:assert/strict'
 import { rmSync, writeFileSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
@@ -12,7 +12,7 @@ import { acquainted, get, Processes, put, type Started } from './processes.ts'
 
 const skip = whyNoNamespaces('--map-root-user', '--mount') ?? false
 
-/** The log takes a third of it. */
+/** The size of a node's file system. The write-ahead log takes a third of it. */
 const DISK_BYTES = 24 << 20
 const VALUE = 'x'.repeat(80_000)
 

@@ -1,4 +1,7 @@
 // The history of a fault test: the clients' requests and answers. The checkers see nothing else.
+//
+// Each put writes a list of tags. A tag is a unique name for one put, such as `c2.17`, so the tags
+// in a get's answer show which writes have survived.
 
 /** A version in the answer of a get. Its last tag is that of the put that wrote it. */
 export interface Shown {

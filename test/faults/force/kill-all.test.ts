@@ -31,7 +31,7 @@ test('exactly one of 50 clients creates an object if all try at once through thr
       create(nodes[at % NODES] as Started, `${tries}`, at)
     )
     const statuses = await Promise.all(creations)
-    // If too few nodes answer in time, both sides may accept a write, as in a split network
+    // If too few nodes answer in time, two nodes may each accept a write, as in a split network
     // (docs/build/objects.md).
     if (statuses.some((status) => status >= 500)) {
       assert.ok(tries < 4 * CREATED, 'most tries must count')

@@ -43,7 +43,7 @@ export interface Row {
   readonly violations: readonly Violation[]
 }
 
-/** Half of the time is for the faults, and half for what follows them. */
+/** The share of `--minutes` during which faults last. The rest is for recovery and checks. */
 const SHARE_OF_FAULTS = 0.5
 
 /** Calls `onRow` after each kind of fault. */
@@ -54,7 +54,7 @@ export async function operate(settings: OperateSettings, onRow: (row: Row) => vo
   const lastingMs = (SHARE_OF_FAULTS * minutes * 60_000) / plan.length
   const cluster = await Cluster.start({ names, placement, seed })
   const rounds: Round[] = []
-  /** What was found after earlier faults. It is counted once. */
+  /** The violations of earlier rounds, so that each is counted only once. */
   const known = new Set<string>()
   try {
     for (const [at, kind] of plan.entries()) {

@@ -137,6 +137,7 @@ export class Processes {
     return join(this.#folder, name)
   }
 
+  /** The arguments of `halley start`. */
   #words(
     name: string,
     bootstrap: readonly string[],

@@ -30,10 +30,13 @@ export interface RoundSettings {
 export interface Episode {
   readonly fault: string
   readonly what: string
+  /** The nodes that did not have to answer during the fault. */
   readonly out: readonly string[]
+  /** When the fault began, by `performance.now()`. */
   readonly from: number
   /** When the fault was ended. Nodes may need more time to start and to recover. */
   readonly endedAt: number
+  /** When `heal` had finished. */
   readonly to: number
 }
 
@@ -121,6 +124,7 @@ export async function checkAgain(
   return check({ ...history, lastLook: await look(cluster, keys) })
 }
 
+/** Injects the fault, lets it last for a random time within its bounds, and heals it. */
 export async function strike(fault: Fault, cluster: Cluster, prng: Prng): Promise<Episode> {
   const from = performance.now()
   const { what, out, heal } = await fault.strike(cluster, prng)
@@ -201,6 +205,7 @@ function late({ calls }: History, episodes: readonly Episode[]): Violation[] {
     })
 }
 
+/** Takes the failures that the cluster has recorded (`Cluster.faults`), as violations. */
 export function faultsOf(cluster: Cluster): Violation[] {
   return cluster.faults.splice(0).map((message) => ({ check: 'unbroken', key: '', message }))
 }

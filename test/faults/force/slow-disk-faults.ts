@@ -8,7 +8,7 @@ import type { Fault } from './faults.ts'
 
 type Space = 'objects' | 'ordered'
 
-/** Enough that the slow node almost certainly coordinates or leads some. */
+/** Enough keys that the slow node almost certainly coordinates or leads some of them. */
 const KEYS = 24
 
 /** Only its coordinator can update an object with a handler. */
@@ -56,8 +56,8 @@ function faultOf(name: string, delayMs: number, spaces: readonly Space[]): Fault
 }
 
 /**
- * A busy machine fails some requests, so it is a fault only if no attempt succeeds. Returns the
- * number of attempts.
+ * Repeats `attempt` until it succeeds, because a busy machine fails some requests. If none succeeds
+ * in time, `goal` is added to `cluster.faults`. Returns the number of attempts.
  */
 async function repeat(
   cluster: Cluster,

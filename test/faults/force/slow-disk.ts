@@ -20,8 +20,8 @@ Object.assign(fs, {
     }
     attempt()
   },
-  // A blocked event loop would be the fault `pause`. After a short write, the node continues
-  // asynchronously.
+  // A synchronous write is not delayed, because blocking the event loop would pause the whole node.
+  // It reports 0 bytes written instead, and the node then continues with the asynchronous `write`.
   writeSync: (...args: Parameters<typeof writeSync>): number =>
     isDelayed(args[0]) ? 0 : writeSync(...args)
 })

@@ -1,6 +1,6 @@
 // Preloaded into a node, so that a test can set its wall clock without privileges. On SIGUSR2 the
-// node reads from a file how many milliseconds its clock is ahead, and perhaps from which true time
-// on.
+// node reads from a file how many milliseconds its clock is ahead. An optional second number is the
+// true time at which the clock jumps.
 import { readFileSync } from 'node:fs'
 
 const trueNow = Date.now

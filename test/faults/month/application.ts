@@ -1,6 +1,7 @@
-// The application that a cluster serves for a month. Every beat does the same work under new keys,
-// and everything that it creates ends within four days, so the cluster has no reason to grow. The
-// ledger notes what the cluster has acknowledged.
+// The application that a cluster serves for a month. A beat is one request of each kind. Every beat
+// does the same work under new keys, and everything that it creates ends within four days, so the
+// cluster has no reason to grow. The ledger (ledger.ts) records what the cluster has acknowledged.
+// month.ts explains shifts, and calendar.ts stages.
 import type { Prng } from '@halley/basics'
 import { HalleyError } from 'halley'
 import type { TestNetwork, TestNode } from '../../../packages/measuring/testing/src/index.ts'
@@ -8,20 +9,23 @@ import { classCode } from '../../support/class-code.ts'
 import { HOUR, MINUTE, STAGE } from './calendar.ts'
 import type { Ledger, Read } from './ledger.ts'
 
-/** Some end within the same shift, some in a later one, and some between two. */
+/**
+ * The lifetimes of sessions. Some end within the same shift, some in a later one, and some between
+ * two shifts.
+ */
 const LIFETIMES = [3 * MINUTE, 7 * HOUR, STAGE / 2, STAGE]
 
 /** The number of keys and instances that are written again and again. */
 const REGULARS = 8
 
-/** A timer has run this long after it was due, even if a fault was in its way. */
+/** A timer must have run at most this long after it was due, even if a fault delayed it. */
 const LATE_MS = 20 * MINUTE
 
 export const VALUE_BYTES = 100
 
 export const WEBHOOKS = { mail: { receive: () => {} } }
 
-// The timers have no jitter, which would keep the Raft groups awake, and so double the cost of a
+// The timers have no jitter. Jitter would keep the Raft groups awake, and so double the cost of a
 // shift.
 const NEXT_STAGE = `{ at: Date.now() + ${STAGE} }`
 
@@ -241,8 +245,8 @@ export class Application {
   }
 
   async #ticket(node: TestNode, beat: number): Promise<void> {
-    // A group keeps a record for each receiver and each group that sends to it. With many
-    // receivers, those would take months to reach their number.
+    // All tickets send to one account. A group keeps a record for each pair of receiver and sending
+    // group. With many receivers, the number of these records would take months to level off.
     const account = '0'
     const ticket = (at: TestNode) => at.object<Ticket>('ticket', String(beat))
     const credits = async (at: TestNode) =>
@@ -306,7 +310,7 @@ function unlessUnknown(error: unknown): undefined {
   if (!(error instanceof HalleyError && error.code === 'RUN_UNKNOWN')) throw error
 }
 
-/** Each beat has a visitor whom no node has seen before. */
+/** Each beat has a client address that no node has seen before. */
 function addressOf(beat: number): string {
   return `172.16.${(beat >> 8) & 255}.${beat & 255}`
 }

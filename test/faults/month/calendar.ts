@@ -1,4 +1,4 @@
-// The stages of the simulated month, and what befalls the cluster in each. A stage lasts two days,
+// The stages of the simulated month, and the fault that happens in each. A stage lasts two days,
 // and is named by the day on which it begins.
 //
 //   day   0   2   4   6   8   10  12  14  16  18  20  22  24  26  28
@@ -22,7 +22,10 @@ export const MEASURED_DAYS = { early: [12, 14], late: [26, 28] }
 
 export const NODES = 5
 
-/** These nodes run all month, so that no restart hides the growth of their memory. */
+/**
+ * The nodes whose memory is measured. They run all month, so that no restart hides the growth of
+ * their memory.
+ */
 export const VETERANS = ['n0', 'n1'] as const
 
 export interface Fault {
@@ -33,8 +36,8 @@ export interface Fault {
   readonly end?: (network: TestNetwork) => void
   readonly isLong?: true
   /**
-   * For how long after its beginning copies may move, by the monotonic clock, which skipped time
-   * does not advance.
+   * For how long after the fault's beginning repair may move copies. It is measured on the
+   * monotonic clock, which skipped time does not advance.
    */
   readonly settlingMs?: number
 }
@@ -61,6 +64,7 @@ function partition(...side: number[]): Fault {
   }
 }
 
+/** The faults, by the day on which they begin. */
 export const FAULTS: ReadonlyMap<number, Fault> = new Map([
   [2, partition(0, 3)],
   [4, { ...crash(3), name: 'n3 is down for two days', isLong: true }],

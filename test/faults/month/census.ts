@@ -24,7 +24,10 @@ type Member = readonly [name: string | undefined, value: unknown]
 interface Visit {
   readonly object: object
   readonly path: readonly string[]
-  /** What each value below it counts. */
+  /**
+   * The weight with which each value below this object is counted. It is less than 1 inside an
+   * LruMap.
+   */
   readonly weight: number
 }
 
@@ -45,8 +48,8 @@ export function takeCensus(
   const queue: Visit[] = [{ object: roots, path: [], weight: 1 }]
   for (const visit of queue) {
     const { object } = visit
-    // An LruMap has a limit, which a small load takes long to reach. So it counts as its average
-    // entry, which must not grow either.
+    // An LruMap is bounded, but under this small load it may fill all month. So it is counted as
+    // one entry of average size, which must not grow.
     const weight = object instanceof LruMap ? visit.weight / Math.max(1, object.size) : visit.weight
     const members =
       typeof object === 'function'

@@ -4,8 +4,8 @@
 export type Figures = ReadonlyMap<string, number>
 
 /**
- * A figure has levelled off if it grows by at most this factor, plus the noise of its unit. One
- * that leaks doubles.
+ * A figure has levelled off if it grows by at most this factor, plus the noise of its unit. A
+ * figure that leaks doubles.
  */
 const FACTOR = 1.25
 
@@ -19,8 +19,8 @@ const NOISE = {
 type Unit = keyof typeof NOISE
 
 /**
- * Tables that are exempt. Each has a limit in its code, below which it still fills or swings under
- * the month's small load.
+ * Tables that are exempt. Each has a limit in its code, but under the month's small load it still
+ * grows or fluctuates below that limit. The comments name the limits.
  */
 const BOUNDED: readonly string[] = [
   // The first argument of `memoize`.
@@ -59,7 +59,7 @@ export function totalsOf(figures: Figures): string {
 
 /**
  * Compares each figure's lowest value in the late stages with its highest in the early ones, so
- * that a figure which only swings passes.
+ * that a figure which only fluctuates passes.
  *
  * @param late measured when the cluster was twice as old
  */

@@ -1,5 +1,5 @@
-// What the cluster has acknowledged, and so what a read has to return: no write is lost, and
-// nothing that was deleted or has expired returns.
+// The ledger records what the cluster has acknowledged during the simulated month, and checks later
+// reads against it: no write is lost, and nothing that was deleted or has expired returns.
 import { inspect, isDeepStrictEqual } from 'node:util'
 import type { Prng } from '@halley/basics'
 import { HalleyError } from 'halley'
@@ -53,6 +53,7 @@ export class Ledger {
     }
   }
 
+  /** Records what later audits must read under this name, in place of any earlier expectation. */
   expect(
     name: string,
     read: Read,
@@ -67,7 +68,8 @@ export class Ledger {
   }
 
   /**
-   * A request that fails may still take effect, so its key has no known value from when it is sent.
+   * Stops checking a key. Call it before overwriting or deleting the key: a request that fails may
+   * still take effect, so the value is then unknown.
    */
   forget(name: string): void {
     this.#audits.delete(name)
@@ -94,7 +96,9 @@ export class Ledger {
     if (finding !== undefined) this.#report(finding)
   }
 
-  /** Reads back some of all that was ever acknowledged, or all of it. No write may be in flight. */
+  /**
+   * Reads back `sample` random entries of the ledger, or by default all. No write may be in flight.
+   */
   async audit(nodes: readonly TestNode[], prng: Prng, sample?: number): Promise<void> {
     const all = [...this.#audits]
     const chosen = sample === undefined ? all : Array.from({ length: sample }, () => prng.pick(all))

@@ -11,7 +11,7 @@ import { addTo, type Figures } from './growth.ts'
 export type Assembly = Awaited<ReturnType<typeof assembleNetwork>>
 
 /**
- * All that `halley health` holds against the cluster, also with `--check` and `--before-stop`. Its
+ * All problems that `halley health` reports, also with `--check` and `--before-stop`. Its
  * notices are about objects, and do not count.
  */
 export function complaintsOf(health: HealthView): string[] {
@@ -23,8 +23,8 @@ export function complaintsOf(health: HealthView): string[] {
 }
 
 /**
- * These count copies and members of groups that are moved or dropped, other than by the write
- * itself or the purge.
+ * The counters that rise when a copy or a group's member is moved or dropped, other than by the
+ * write itself or the purge. They must stay constant without a fault.
  */
 const REPAIR_COUNTERS = [
   'transfers',
@@ -113,8 +113,9 @@ export function memoryOf({ network, simulation, nodeParts, logs, sandbox }: Asse
 }
 
 /**
- * `Deadlines` removes such entries only when they are half of all, so their number swings. Each
- * counts as one value.
+ * Whether this is a cancelled entry of `Deadlines`. Those are removed only when they are half of
+ * all entries, so their number fluctuates. The census counts each as one value, and does not look
+ * inside.
  */
 function isCancelled(value: object): boolean {
   return Object.getOwnPropertyDescriptor(value, 'cancelled')?.value === true

@@ -2,8 +2,9 @@
 // test/README.md says what is checked.
 //
 // An hour of five nodes takes seconds to simulate, mostly for heartbeats and health checks. So the
-// cluster works in shifts, with all its background work at the default intervals. Between two
-// shifts all wall clocks are set forward, to the next shift or to the next timer of an object.
+// cluster works in shifts of six minutes, with all its background work at the default intervals.
+// Between two shifts all wall clocks are set forward, to the next shift or to the next timer of an
+// object.
 // Lifetimes, timers and the grace time thus see the whole month, whereas intervals on the monotonic
 // clock see little more than the shifts.
 
@@ -61,18 +62,19 @@ export interface MonthSettings {
   readonly report: (finding: string) => void
 }
 
-/** Long enough for the renewal of a topic. */
+/** The length of a shift. It is long enough for the renewal of a topic. */
 export const SHIFT_MS = 6 * MINUTE
 
 /**
- * A shift has two halves. Each begins with this many requests of each kind, and then reads back
- * this many of all that was ever written.
+ * Each half of a shift makes `BEATS` requests of each kind, and then reads back `AUDITS` random
+ * entries of the ledger.
  */
 const BEATS = 8
 const AUDITS = 10
 
 /**
- * In this many shifts, each node has had a sweep for expired values, whose interval varies by half.
+ * Within this many shifts, each node has swept its disk for expired values. The interval of that
+ * sweep varies by up to half.
  */
 const SWEEP_SHIFTS = Math.ceil((1.5 * NODE_DEFAULTS.reclaimEveryMs) / SHIFT_MS)
 
@@ -80,8 +82,8 @@ const SWEEP_SHIFTS = Math.ceil((1.5 * NODE_DEFAULTS.reclaimEveryMs) / SHIFT_MS)
 const RECOVERY_MS = 30 * MINUTE
 
 /**
- * Time is not skipped while work is pending. Without this limit, work that never ends would make a
- * run take hours.
+ * The most time that is really simulated between two shifts. Time is not skipped while work is
+ * pending, so without this limit, work that never ends would make a run take hours.
  */
 const LONGEST_REST_MS = HOUR
 
@@ -110,11 +112,13 @@ class Month {
   #start = 0
   /** What the wall clocks showed when each shift began. */
   readonly #shiftTimes: number[] = []
+  /** Whether the cluster is between two shifts, where time may be skipped. */
   #isResting = false
   /** The fault that has begun, and has yet to end. */
   #fault: Fault | undefined
+  /** From when on the cluster must have recovered from the last fault. */
   #recoveredAt = 0
-  /** By the monotonic clock. */
+  /** From when on repair must move nothing (`Fault.settlingMs`), by the monotonic clock. */
   #settledAt = 0
   /** The counters of repair at the end of the last shift, if that was calm. */
   #repairs: Figures | undefined
@@ -191,8 +195,8 @@ class Month {
   }
 
   /**
-   * A fault lasts from the beginning of a shift to its middle, or to the middle of the next stage's
-   * first shift.
+   * Runs one shift. A fault lasts from the beginning of a shift to its middle, or, if it `isLong`,
+   * to the middle of the next stage's first shift.
    */
   async #work(fault: Fault | undefined, isFirstOfStage: boolean): Promise<void> {
     const { network } = this.#assembly
@@ -203,7 +207,7 @@ class Month {
     const isCalm =
       this.#fault === undefined && begunAt >= this.#recoveredAt && this.#steady >= this.#settledAt
     this.#ledger.isCalm = isCalm
-    // Between two calm shifts, the time of rest counts too.
+    // If the previous shift was calm too, repair must also have been idle between the two.
     const repairsBefore = this.#repairs ?? repairsOf(this.#assembly)
 
     await this.#application.announce(this.#nodes())
@@ -220,6 +224,7 @@ class Month {
     else this.#repairs = undefined
   }
 
+  /** Checks after a calm shift that repair has moved nothing, and that expired values are gone. */
   #inspect(repairsBefore: Figures): void {
     this.#repairs = repairsOf(this.#assembly)
     for (const [counter, count] of this.#repairs) {

@@ -1,5 +1,5 @@
-// A cluster at half of its capacity recovers when a trigger has gone, and loses no acknowledged
-// write.
+// A cluster at half of its capacity recovers after a surge of requests or a pause of some nodes
+// (the trigger, storm.ts), and loses no acknowledged write.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { Storm, type StormResult, type StormSettings } from './storm.ts'

@@ -1,5 +1,5 @@
-// A model of what surrounds the cores in a real process: the load meter (dht/clock/src/load.ts),
-// the driver's reports of it, and the gateway's use of the request queue
+// For storm.ts: a model of what surrounds the cores in a real process: the load meter
+// (dht/clock/src/load.ts), the driver's reports of it, and the gateway's use of the request queue
 // (gateway/src/access/overload.ts). Those files need the real event loop. The queue itself is the
 // real one.
 

@@ -146,6 +146,7 @@ export class Storm {
     await this.#pass(3_000)
   }
 
+  /** Sends `rate` requests a second for each node, for `length` seconds. */
   async #offer(rate: number, length: number): Promise<Second[]> {
     const sent = Math.round(rate * this.#settings.nodes)
     const seconds = Array.from({ length }, () => ({ sent, good: 0 }))

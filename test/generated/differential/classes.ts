@@ -1,6 +1,6 @@
-// Generates a class, edits of it, and arguments for its methods. The code is careless on purpose:
-// it forgets `await`, shares and changes objects, throws halfway, and sometimes keeps what is not a
-// value.
+// For the differential test (run.ts): generates a class, edits of it, and arguments for its
+// methods. The code is careless on purpose: it forgets `await`, shares and changes objects, throws
+// halfway, and sometimes stores something that Halley does not accept as a value.
 import type { Prng } from '@halley/basics'
 
 export interface Field {
@@ -24,11 +24,11 @@ export interface Version {
 export const nameOf = ({ prefix, base }: Field): string => prefix + base
 
 export interface Parameter {
-  /** What follows the name. */
+  /** The source text after the parameter's name: its type, or its default. */
   readonly declared: string
-  /** Absent if the type checks nothing. */
+  /** Whether an argument has the declared type. Absent if every argument does. */
   readonly accepts?: (arg: unknown) => boolean
-  /** What an argument in the form of plain JSON becomes. */
+  /** Converts an argument from its plain JSON form, such as a number to a Date. */
   readonly convert?: (arg: unknown) => unknown
   readonly isOptional?: true
   draw(prng: Prng): unknown
@@ -200,6 +200,10 @@ class Base {
 const show = (value) => JSON.stringify(value, (_, part) => typeof part === 'bigint' ? part + 'n' : part) ?? 'undefined'
 `
 
+/**
+ * Completes a version with random method bodies.
+ * @param upgrade the body of `onUpgrade`, or '' for none
+ */
 function written(prng: Prng, shape: Omit<Version, 'head' | 'members'>, upgrade: string): Version {
   const { isOrdered, fields, methods } = shape
   const count = `this.${nameOf(fields.find(({ kind }) => kind === 'number')!)}`
@@ -219,7 +223,10 @@ function written(prng: Prng, shape: Omit<Version, 'head' | 'members'>, upgrade: 
   return { ...shape, head: HEAD, members: members.filter(Boolean).join('\n') }
 }
 
-/** In its templates, a word in capitals after `$` stands for a drawn piece of code. */
+/**
+ * Generates one method from the templates below. In a template, `$NUMBER`, `$STEP` and the like are
+ * replaced by a random piece of code of that kind (`#choices`).
+ */
 class Method {
   readonly #prng: Prng
   readonly #shape: Pick<Version, 'isOrdered' | 'fields'>

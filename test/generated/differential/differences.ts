@@ -1,5 +1,6 @@
-// The differences from plain Node.js that the reference may excuse, and the rules for values among
-// them. Each is named by the anchor of its entry in docs/build/packages.md.
+// The documented differences between Halley and plain Node.js, which reference.ts imitates. Each is
+// named by the anchor of its entry in docs/build/packages.md. This file also implements one of
+// them: how values are copied.
 
 export const DIFFERENCES = [
   'transaction',

@@ -1,5 +1,6 @@
-// Runs a generated class in plain Node.js, with one instance in memory. Wherever it departs from
-// that, it names a difference of the manual.
+// The reference of the differential test: runs a generated class in plain Node.js, with one
+// instance in memory. Where the manual says that Halley behaves differently, the reference imitates
+// Halley, and adds the name of that difference to `excused`.
 import { stripTypeScriptTypes } from 'node:module'
 import { setImmediate } from 'node:timers/promises'
 import { inspect } from 'node:util'
@@ -7,7 +8,7 @@ import { Refusal } from '@halley/aso'
 import { nameOf, type Parameter, type Version } from './classes.ts'
 import { copyOf, type Difference, Refused, type Use } from './differences.ts'
 
-/** What a call lets others see. */
+/** The observable results of a call, which run.ts compares. */
 export interface Seen {
   readonly outcome:
     | { readonly value: unknown }
@@ -17,7 +18,7 @@ export interface Seen {
   readonly webhooks: readonly unknown[]
 }
 
-/** Unlike `deepEqual`, this tells orders of keys apart. */
+/** A value as text, for comparisons. Unlike `deepEqual`, this notices a different order of keys. */
 export const shown = (value: unknown): string =>
   inspect(value, { depth: null, maxArrayLength: null, maxStringLength: null, breakLength: 120 })
 
@@ -30,7 +31,7 @@ interface Loaded {
     new (): Instance
     readPrivates(instance: Instance): State
     writePrivates(instance: Instance, state: State): void
-    /** @returns whether it had changed */
+    /** Resets the variable of the class's module, and returns whether it had changed. */
     resetModule(): boolean
   }
 }
@@ -39,7 +40,7 @@ interface Effects {
   readonly logs: string[]
   readonly messages: unknown[]
   readonly webhooks: unknown[]
-  /** The call has ended, although its code may continue. */
+  /** Set when the call has failed, although its code may continue. */
   end?: { readonly error: unknown }
 }
 
@@ -148,7 +149,7 @@ export class Reference {
     return this.#instance
   }
 
-  /** Runs the method, and all that it has left behind. */
+  /** Runs the method, and waits for the promises that it did not await. */
   async #run(method: string, args: readonly unknown[]): Promise<unknown> {
     const effects = this.#effects
     let settled: Promise<unknown> | undefined
@@ -196,7 +197,8 @@ export class Reference {
     if (error instanceof Refused) return { code: error.code }
     if (error instanceof Refusal) return { code: error.code, message: error.message }
     this.excused.add('errors')
-    // The generated code throws no other errors itself, and each engine has its own words.
+    // The generated code throws no other errors itself, and the messages of built-in errors differ
+    // between engines, so they are not compared.
     const isOwn = error instanceof Error && error.message === 'too far'
     return { code: 'METHOD_THREW', ...(isOwn && { message: error.message }) }
   }
@@ -238,7 +240,9 @@ export class Reference {
   }
 
   #comet() {
-    /** A send of what is not a value ends the call, whatever it catches. */
+    /**
+     * Copies what is sent. An invalid value fails the call, even if the method catches the error.
+     */
     const sent = (value: unknown): unknown => {
       try {
         return this.#copy(value, 'made')
@@ -266,8 +270,8 @@ export class Reference {
 }
 
 /**
- * Acts, and waits for all promises. Returns the reasons of the unhandled rejections, which the test
- * runner must not see.
+ * Calls `act`, and waits for all promises. Returns the reasons of the unhandled rejections, which
+ * the test runner must not see.
  */
 async function rejectionsOf(act: () => void): Promise<unknown[]> {
   const reasons: unknown[] = []

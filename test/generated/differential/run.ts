@@ -30,8 +30,8 @@ const sourceOf = ({ head, members }: Version) =>
   `import { comet, Refusal } from 'halley-dht/object'\n${head}export default class Generated extends Base {\n${members}\n}\n`
 
 /**
- * @returns the differences that the run has needed
- * @throws AssertionError that tells the run up to a difference that is not excused
+ * @returns the documented differences (differences.ts) that occurred in this run
+ * @throws AssertionError at any other difference, with the code and the calls up to it
  */
 export async function compare(seed: number): Promise<ReadonlySet<Difference>> {
   const prng = createPrng(`differential/${seed}`)

@@ -41,8 +41,8 @@ const { values: options } = parseArgs({
 /** Far above the longest wait that a gateway can cause. */
 const HANG_MS = 120_000
 /**
- * The gateway of a round is honest after this many requests. It closes a connection this long after
- * an odd answer.
+ * In each round, the gateway gives odd answers to the first `requests` requests, and honest ones
+ * afterwards. It closes a connection `ms` after an odd answer.
  */
 const ODD = { requests: 5, ms: 100 }
 
@@ -146,7 +146,10 @@ function checkError(error: unknown): void {
   )
 }
 
-/** All that a path can reach from a JSON value by inherited names. */
+/**
+ * A snapshot of the built-in objects that inherited properties of a JSON value lead to, such as
+ * `constructor.prototype`. A later snapshot differs if one was polluted.
+ */
 function builtIns(): unknown[] {
   const reached = new Set<object>([Object, Array, String, Number, Boolean, Function, Uint8Array])
   const parts: unknown[] = []

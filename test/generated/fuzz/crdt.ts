@@ -1,5 +1,5 @@
-// `npm run fuzz:crdt`: gives damaged bookkeeping of crdt fields to every operation that reads it. A
-// seed repeats a run exactly.
+// `npm run fuzz:crdt`: gives damaged merge metadata of crdt fields to every operation that reads
+// it. A seed repeats a run exactly.
 import { randomInt } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import { tryDamagedStates } from '../../../packages/dht/model/test/crdt/damage.ts'

@@ -1,5 +1,5 @@
-// A few seconds of each fuzzer, and proof that the network's notices a crash. main.ts fuzzes for
-// longer.
+// Runs each fuzzer for a few seconds, and checks that the network fuzzer notices a crash. main.ts
+// fuzzes for longer.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
@@ -31,7 +31,7 @@ for (const rounds of [300, 1_000])
     async (t) => {
       const { code, output } = await fuzz(t, 'client.ts', '--rounds', String(rounds))
       assert.equal(code, 0, output)
-      // Only one round in some hundreds steps back.
+      // STEPPED_BACK occurs in only one round of several hundred.
       for (const outcome of [
         'ANSWER_INVALID',
         'SIGNATURE_INVALID',

@@ -1,6 +1,6 @@
 // The gateway of the client's fuzzer (client.ts). It answers each request as a node would, and then
-// makes the answer odd. For owned keys it is an adversary: it has a user of its own, and everything
-// that the owner has ever signed.
+// mutates the answer (odd.ts). For owned keys it is an adversary: it has a user of its own, and
+// everything that the owner has ever signed.
 import type { Prng } from '@halley/basics'
 import type { SignedEntry } from '@halley/model'
 import { createUser } from '../../../packages/interfaces/client/src/keys.ts'

@@ -1,5 +1,5 @@
-// The keys and the code that requests use. All protocols share a few keys at a time, so that what
-// one of them stores is read by the others.
+// The keys and the code that the network fuzzer's requests use. All protocols share a few keys at a
+// time, so that what one of them stores is read by the others.
 import type { Turn } from './session.ts'
 
 /** The keys change with the round, because odd writes soon fill an object with siblings. */

@@ -60,7 +60,10 @@ export class Peers {
     return peers
   }
 
-  /** The members that are not lent. Their connections last, so the node counts on them. */
+  /**
+   * The members that `borrow` never hands out. Their connections stay open, so the node uses them
+   * as homes of keys.
+   */
   get steady(): readonly Host[] {
     return this.members.slice(0, STEADY)
   }
@@ -126,7 +129,7 @@ export class Peers {
     return dial.finally(() => this.#dials.delete(host))
   }
 
-  /** Meets the node by the rules. */
+  /** Exchanges a valid greeting with the node. */
   async greet(host: Host, connection: Connection): Promise<Connection> {
     await this.#session.turn('greeting', 'by the rules', async (turn) => {
       const wire = Wire.over(turn, await streamOn(turn, connection, HANDSHAKE_PROTOCOL))
@@ -136,8 +139,8 @@ export class Peers {
   }
 
   /**
-   * Keeps the members disconnected meanwhile. They are homes of some keys, so a put may fail while
-   * they answer nonsense.
+   * Keeps the members disconnected while `check` runs. They are homes of some keys, so a put may
+   * fail while they answer nonsense.
    */
   async whileAway(check: () => Promise<void>): Promise<void> {
     this.#isAway = true

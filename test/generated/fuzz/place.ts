@@ -38,8 +38,8 @@ const HOST = '10.9.0.2'
 const INSIDE = 'HALLEY_FUZZ_INSIDE'
 
 /**
- * Restarts this program in a new namespace, and returns that namespace there. Fails if the system
- * allows none.
+ * Restarts this program in a new network namespace. In the restarted program, the same call sets
+ * that namespace up and returns it. Exits if the system allows no namespaces.
  */
 export function seal(): Place {
   if (process.env[INSIDE] !== undefined) return furnish()

@@ -44,13 +44,16 @@ export const PROTOCOLS: Readonly<Record<string, Prepare>> = {
 }
 
 export interface Plan {
-  /** The run lasts for this time, and beyond it until every mark is reached. */
+  /**
+   * The run lasts for this time, and beyond it until every coverage mark (`Protocol.marks`) is
+   * reached.
+   */
   readonly ms: number
   readonly launcher: string | undefined
   say(line: string): void
 }
 
-/** Conversations of one protocol at a time. */
+/** The most concurrent conversations of one protocol. */
 const AT_ONCE = 8
 /** Rounds after the planned time in which the missing marks have to be reached. */
 const EXTRA_ROUNDS = 60
@@ -133,8 +136,9 @@ async function rounds(
   do await play(() => true)
   while (steadyMs() - start < ms)
   for (let extra = 0; missing().length > 0;) {
-    // Members name nodes that do not exist. While the node waits for those, it finds no key free,
-    // so its tracker only reports errors.
+    // Extra rounds count only after `MEETING_MS`. The fuzzer's members name nodes that do not
+    // exist. While the node waits for those, it treats no key as free, so its tracker only reports
+    // errors.
     if (steadyMs() - start > MEETING_MS) extra++
     const listed = missing().map(({ name, mark }) => `${name} (${mark})`)
     if (extra > EXTRA_ROUNDS) throw new Verdict(`the fuzzer never reached ${listed.join(', ')}`)
@@ -153,8 +157,8 @@ async function pulse(session: Session, target: Target): Promise<never> {
 }
 
 /**
- * Gives each protocol its turns, while it is wanted. Until `end`, the quick ones continue while
- * they wait for the slow ones.
+ * Runs one round: each wanted protocol has its number of turns. Before the time `end`, quick
+ * protocols take further turns until the slow ones have finished.
  */
 async function round(
   session: Session,

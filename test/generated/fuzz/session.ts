@@ -32,7 +32,7 @@ export interface Protocol {
    * A run fails unless it reaches them all.
    */
   readonly marks: readonly string[]
-  /** Another protocol, without which the node does not say all of these. */
+  /** Another protocol that has to run too, or the node would not reach all the marks. */
   readonly helper?: string
   /** Conversations in a round. */
   readonly turns: number
@@ -61,7 +61,7 @@ export class Session {
   readonly reached = new Map<string, Map<string, number>>()
   readonly #journal = new Map<string, { readonly number: number; readonly message: unknown }[]>()
   readonly #turns = new Map<string, number>()
-  /** By the beat at which they end. */
+  /** The pending waits, by the beat at which they end. */
   readonly #waits = new Map<number, AbortController[]>()
   readonly #failure = Promise.withResolvers<never>()
   /** Rejects if a conversation that the node has begun throws. */

@@ -36,13 +36,13 @@ export const TOKENS = {
 } as const
 
 /**
- * Heap and buffers of the main thread, without garbage. A node with a sandbox begins with 100 MB,
- * and its caches may take as much again.
+ * The limit on the heap and buffers of the main thread, without garbage. A node with a sandbox
+ * begins with 100 MB, and its caches may take as much again.
  */
 const LIVE_MB = 200
 /**
- * The whole process at its peak. The rest is garbage, V8's young generation (134 MB), the sandbox's
- * thread, and Node.js itself.
+ * The limit on the whole process at its peak. What exceeds the live memory is garbage, V8's young
+ * generation (134 MB), the sandbox's thread, and Node.js itself.
  */
 const RESIDENT_MB = 700
 /** How long a node may take to serve again on a busy machine. */

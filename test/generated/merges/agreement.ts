@@ -1,4 +1,5 @@
-// What the short and the long test have in common.
+// What few.test.ts and many.test.ts share: the assertion that the test network agrees with the
+// model of merging. model/terms.ts defines the terms.
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import { check, type Result, summarize } from './check.ts'

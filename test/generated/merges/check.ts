@@ -1,5 +1,5 @@
-// Checks the histories of a world against the model and the ledger, and describes and shrinks
-// failures.
+// Checks the histories of a world against the model (compare.ts) and the ledger (ledger.ts), and
+// describes and shrinks failures. model/terms.ts defines the terms.
 import { inspect } from 'node:util'
 import { compare, OUTCOMES, type Outcome, type Verdict } from './compare.ts'
 import type { History, World } from './histories.ts'

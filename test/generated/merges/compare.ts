@@ -1,5 +1,6 @@
-// Replays a trace in the model. Where the manual leaves a choice, the model follows each one, and
-// drops those that the next get rules out. The two disagree if none is left.
+// Replays a trace of the test network in the model (model/terms.ts defines the terms). Where the
+// manual leaves a choice, the model follows each one, and drops those that the next get rules out.
+// Model and network disagree if no choice is left.
 import { isDeepStrictEqual } from 'node:util'
 import type { History } from './histories.ts'
 import { type Copy, isLive, runTimers, seenOf, serve, settle } from './model/objects.ts'
@@ -64,13 +65,15 @@ function comparePlain(trace: readonly Entry[]): Verdict {
   return { outcomes }
 }
 
-/** One way in which things may have gone. */
+/** One state that the model considers possible: the copy on each side, and the last export. */
 interface Possibility {
   readonly sides: readonly Copy[]
   readonly saved: Copy
 }
 
-/** Most possibilities differ only in the order of their merges. */
+/**
+ * The most possibilities that are kept after a get. Most differ only in the order of their merges.
+ */
 const POSSIBILITIES = 24
 
 function compareObject(first: Code, trace: readonly Entry[], outcomes: Set<Outcome>): Verdict {

@@ -1,5 +1,5 @@
-// Draws histories from a seed. Simulating a network costs more than its objects do, so the
-// histories of one seed share a network and its partitions.
+// Draws histories from a seed (model/terms.ts defines the terms). Simulating a network costs more
+// than its objects do, so the histories of one seed share a network and its partitions.
 import { createPrng, type Prng } from '@halley/basics'
 import { BEAT_MS, type Change, type Code, OFFSETS, type Request, timeOf } from './model/terms.ts'
 
@@ -34,9 +34,9 @@ const HISTORIES = 60
 const ROUNDS = 3
 
 /**
- * Every third seed has three sites. Every fourth of the others has classes, whose Raft groups slow
- * the network down. With three sites, no side would have a majority, and their calls would outlast
- * a beat.
+ * Draws the partitions and histories of a seed. Every third seed has three sites. Of the other
+ * seeds, only multiples of four have classes, because Raft groups slow the network down. Seeds with
+ * three sites have none: no side would have a majority, so calls would outlast a beat.
  * @param numbers the histories to draw. Each depends only on the seed and its number
  */
 export function drawWorld(seed: number, numbers = [...Array(HISTORIES).keys()]): World {
@@ -135,7 +135,10 @@ function nextCode(prng: Prng, old: Code): Code {
     : code
 }
 
-/** Each history has only some subjects, so that these meet often. */
+/**
+ * Returns a generator of requests. Each history uses only some features, such as deploys or timers,
+ * so that these interact often.
+ */
 function objectRequests(prng: Prng, first: Code): (place: Place) => Request {
   const often = (share: number, weight: number) => (prng.chance(share) ? weight : 0)
   const [deploys, restores, deletions] = [often(0.4, 0.2), often(0.2, 0.35), often(0.2, 0.15)]
@@ -196,7 +199,8 @@ function objectRequests(prng: Prng, first: Code): (place: Place) => Request {
       return { do: 'deploy', code }
     }
     if (prng.chance(restores)) {
-      // One side of a partition restores, and not from what another has written meanwhile.
+      // Only one side of a partition restores, and never from an export that another side made
+      // during that partition.
       const isRival = [restored, saved].some(
         (one) => one?.sides === place.sides && one.side !== place.side
       )

@@ -9,7 +9,9 @@ export function findLoss(
   history: History,
   trace: readonly Entry[]
 ): { at: number; text: string } | undefined {
+  // The acknowledged writes that a get still has to show once the sides have met.
   let owed = new Set<string>()
+  // The writes that the last get showed on each side.
   let views: Set<string>[] = [new Set()]
   const isStrict = history.code?.merge === 'strict'
   let firstEnd = Infinity
@@ -27,7 +29,7 @@ export function findLoss(
     const view = tracesIn(entry.seen)
     // A request removes only what its own side had.
     if (request && mayRemove(request)) owed = owed.difference(views[entry.side]!.difference(view))
-    // A sibling may go on showing what was removed from another, until they merge.
+    // A sibling may still show what was removed from another, until they merge.
     if (request && entry.seen.isConflict)
       owed = owed.difference(new Set(removalsOf(request)).intersection(view))
     if (request) owed = owed.union(new Set(writesOf(request)))

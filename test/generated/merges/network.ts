@@ -1,4 +1,5 @@
 // Runs the histories of a world on the test network, and records what their clients see.
+// model/terms.ts defines the terms.
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'
 import { showDot } from '@halley/model'

@@ -1,5 +1,5 @@
-// The text of the objects and classes that histories run. model/versions.ts does the same by
-// itself.
+// The text of the objects and classes that histories run. model/versions.ts imitates these handlers
+// without running them.
 import { BEAT_MS, type Code, FAR } from './model/terms.ts'
 
 export function sourceOf(code: Code): string {

@@ -12,14 +12,17 @@ export interface Checkout {
   /** Runs a command as a terminal would, until it ends. */
   run(command: string): Promise<Ended>
   /**
-   * Runs a command until the test is over. Resolves with the first match of `sign` in its output.
+   * Starts a command that keeps running until the test ends. Resolves with the first match of
+   * `sign` in its output.
    */
   runOn(command: string, sign: RegExp): Promise<RegExpExecArray>
   /** Starts a command, which the test may stop before it is over. */
   start(command: string): Program
 }
 
-/** Real folders with links inside, so that a test can add files to them. */
+/**
+ * Folders that are copied as real folders with links inside, so that a test can add files to them.
+ */
 const OPEN = ['examples']
 const LEFT_OUT = new Set(['.git', 'halley-data', 'secret', ...OPEN])
 
@@ -37,7 +40,10 @@ export PATH="$folder/node_modules/.bin:$PATH"
 exec "$@"
 `
 
-/** @param env environment variables for all commands */
+/**
+ * Makes the copy.
+ * @param env environment variables for all commands. They are read anew for each command
+ */
 export async function openCheckout(
   t: TestContext,
   env: Readonly<Record<string, string>>

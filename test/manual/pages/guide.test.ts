@@ -1,8 +1,8 @@
 // Follows docs/start/guide.md word for word: runs its commands in order, changes the files as it
 // says, and opens the page in Chromium.
 //
-// The servers use free ports. HALLEY_HTTP and HALLEY_NODE tell them to the commands, so that these
-// stay as they are.
+// The servers use free ports. The commands get those ports from HALLEY_HTTP and HALLEY_NODE, so
+// their text needs no change.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { appendFile, readFile, writeFile } from 'node:fs/promises'

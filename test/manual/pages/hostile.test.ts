@@ -1,6 +1,6 @@
 // Attacks every example and every object of the manual that claims some protection. The attackers
-// have a token with the right `write`, and use another node than the maker, in a network without a
-// secret. One signs as another user, and one does not sign.
+// have a token with the right `write`, and use another node than the object's creator (the maker),
+// in a network without a secret. One signs as another user, and one does not sign.
 import assert from 'node:assert/strict'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -31,8 +31,9 @@ interface Target {
   /** Checks that the object still does what it promises. */
   readonly check: (maker: Handle) => Promise<void>
   /**
-   * A watcher who starts before the object exists, and looks once `after` has been put. Without
-   * `sees`, its get would change the object, and fails.
+   * An attacker's watch, which starts before the object exists, and is checked once `after` has
+   * been put. `sees` is what it has to show. Without `sees`, the watch has to fail, because its get
+   * would change the object.
    */
   readonly watcher?: { readonly payload?: Value; readonly after?: Value; readonly sees?: Value }
 }
@@ -60,7 +61,7 @@ const ODD: readonly Value[] = [
   ...[[], [[]], {}, { length: 1e9 }, new Uint8Array(3)]
 ]
 
-/** Those that are tried with each change. All are tried before a release. */
+/** The odd values that are tried with each change. All of `ODD` are tried before a release. */
 const FEW_ODD: readonly Value[] = [null, 1e308, '__proto__', 'x'.repeat(40_000), { length: 1e9 }]
 
 const shows =

@@ -45,7 +45,8 @@ for (const session of nonEmpty(readme.blocks.filter(({ language }) => language =
 }
 
 /**
- * Whoever has followed the README has this file already, and the test's checkout has a link to it.
+ * Writes a file, after removing any link of that name. A developer who has followed the README has
+ * this file already, and writing through the link would overwrite it.
  */
 function saveOver(path: string, text: string): void {
   rmSync(path, { force: true })

@@ -1,5 +1,5 @@
 // Follows the last section of docs/start/guide.md: three nodes, and an object by the command line,
-// by HTTP and in a program. The ports of the guide are replaced by free ones, and its dots by the
+// by HTTP and in a program. The ports of the guide are replaced by free ones, and its `…` by the
 // address that the first node shows.
 import assert from 'node:assert/strict'
 import { copyFile, mkdir, writeFile } from 'node:fs/promises'

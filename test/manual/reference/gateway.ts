@@ -62,7 +62,7 @@ export async function surveyGateway(): Promise<GatewaySurvey> {
     })
   }
   subscribe('fastify.initialization', watch)
-  // Set, so that the metric has its commit label.
+  // The metric of the build has its label `commit` only if this variable is set.
   process.env.HALLEY_COMMIT ??= 'commit'
   const node = Object.assign(new FakeNode(), { ringing: () => RING, getting: async () => ANSWER })
   node.ordered.getting = node.getting

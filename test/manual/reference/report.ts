@@ -1,6 +1,6 @@
 // Builds the interface report: one line for everything that programs, operators and objects may
-// depend on, extracted from the code. It is committed, so that the diff of a change shows what it
-// does to them.
+// depend on, extracted from the code. It is committed, so that the diff of a change shows how it
+// affects these interfaces.
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { statusOf } from '@halley/gateway'

@@ -50,7 +50,9 @@ function entryPoints(): (readonly [name: string, path: string, specifier: string
     })
 }
 
-/** Files that declare error codes, in a type named accordingly. */
+/**
+ * The files that may declare error codes, in a type whose name ends with ErrorCode or FailureCode.
+ */
 const CODES = /\/(?:errors|failure|outcome|source)\.ts$/
 
 export interface Declared {
@@ -159,6 +161,7 @@ function joined(texts: Iterable<string>): string {
   return [...[...all].sort(), ...(isAbsent ? ['undefined'] : [])].join(' | ')
 }
 
+/** Follows the types of the exports recursively, and makes a line of the report for each member. */
 class Walk {
   /** Filled by `lines`. */
   readonly undescribed = new Set<string>()
@@ -170,7 +173,9 @@ class Walk {
    * reveal it inside a larger one.
    */
   readonly #unions: readonly (Exported & { readonly parts: ReadonlySet<number> })[]
+  /** The types that occur at each path. */
   readonly #texts = new Map<string, Set<string>>()
+  /** The paths that may be absent (`?`), or that callers must supply (`!`). */
   readonly #marks = new Map<string, '?' | '!'>()
   readonly #seen = new Set<string>()
 

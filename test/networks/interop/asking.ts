@@ -1,4 +1,5 @@
-// Asks a gateway with raw packets, so that the answer surely comes from this gateway.
+// Queries a BitTorrent gateway (gateways.ts) with raw DHT packets and tracker requests. A real
+// client would ask other nodes too, and hide which of them answered.
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { get } from 'node:http'

@@ -1,5 +1,5 @@
-// The BitTorrent clients, and how each is started: at a machine of its own, with the first DHT
-// node, and without all other ways to find peers.
+// The BitTorrent clients, and how each is started: at a machine of its own, with the address of a
+// DHT node, and with no other way to find peers.
 //
 // webtorrent runs in a browser (webtorrent.ts).
 import { type ChildProcess, spawn } from 'node:child_process'

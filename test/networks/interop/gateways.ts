@@ -1,4 +1,5 @@
-// Three Halley nodes. Each is a tracker by IPv4 and IPv6, and four Mainline nodes: Transmission
+// The network that the BitTorrent clients use: three Halley nodes, called gateways here. Each
+// serves a tracker by IPv4 and IPv6, and runs four Mainline DHT nodes, because Transmission
 // announces nothing before it knows ten.
 import { type Bittorrent, startBittorrent } from '@halley/bittorrent'
 import { createNode, type HalleyNode } from 'halley'
@@ -20,7 +21,7 @@ export interface Network {
   readonly trackers: readonly string[]
   /** The same with names that have an address of each IP version. */
   readonly named: readonly string[]
-  /** Of the second node. */
+  /** The operator's interface of the second node. */
   readonly admin: Bittorrent['admin']
   stop(): Promise<void>
 }

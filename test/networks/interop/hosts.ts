@@ -1,5 +1,6 @@
-// The hosts of the Internet (../support/internet.ts) in which the foreign clients run. Clients
-// contact public routers when they start, and cannot reach them from there.
+// Names and addresses of the hosts in the simulated Internet (test/support/internet.ts), where
+// other projects' clients run. Clients contact public routers when they start, and cannot reach
+// them from there.
 import { type Internet, ip4, ip6, type Machine } from '../../support/internet.ts'
 
 /** A name with the host's IPv4 address only. */

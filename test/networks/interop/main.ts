@@ -1,6 +1,6 @@
 // `npm run interop`: tests installed clients of other protocols against a Halley network of three
-// nodes. Each part runs in a simulated Internet of its own (../support/internet.ts), so the clients
-// cannot reach the real one, and the parts can run side by side.
+// nodes. Each part runs in a simulated Internet of its own (test/support/internet.ts), so the
+// clients cannot reach the real one, and the parts can run side by side.
 //
 //   npm run interop                              all parts
 //   npm run interop -- topics                    one part

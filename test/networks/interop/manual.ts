@@ -1,4 +1,4 @@
-// The BitTorrent set-ups of the manual, word for word: one gateway on a rented server, and
+// Runs the BitTorrent set-ups of the manual, word for word: one gateway on a rented server, and
 // unmodified clients at public addresses.
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -53,8 +53,8 @@ export async function runManual(internet: Internet): Promise<void> {
 }
 
 /**
- * Transmission announces nothing before it knows ten nodes, so these have to learn of each other.
- * One of them has the file.
+ * Twelve Transmissions, one of which has the file, use a single gateway. Transmission announces
+ * nothing before it knows ten DHT nodes, so they have to learn of each other.
  */
 export async function runTransmissions(internet: Internet): Promise<void> {
   const world = await World.create(internet)
@@ -139,7 +139,9 @@ async function withoutIpv4(setUp: SetUp): Promise<void> {
   ])
 }
 
-/** The first step of `runTransmissions`. */
+/**
+ * Checks that the gateway names Transmissions as DHT nodes, which `runTransmissions` depends on.
+ */
 async function transmissionsAreNamed(setUp: SetUp): Promise<void> {
   const machines = [await setUp.world.machine([4]), await setUp.world.machine([4, 6])]
   for (const machine of machines)

@@ -1,6 +1,6 @@
 // Two libtorrent clients exchange a file through a private tracker, each with its key and at
-// another gateway: the seeder by UDP (BEP 41), the leecher by HTTP. Afterwards each key has the
-// bytes of the file.
+// another gateway: the seeder by UDP (BEP 41), the leecher by HTTP. Afterwards the tracker must
+// have credited the file's size to each key, as upload and as download.
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,7 +1,7 @@
-// Each row is one BitTorrent client that finds one seeder in one way: by the DHT, or by a tracker
-// over HTTP or UDP. The seeder (seeder.ts) is announced at the first gateway, and must be found at
-// the second one. Then the client starts, which knows the third gateway only. So everything that it
-// finds has passed through the network.
+// The part `bittorrent`, which prints a table. Each row is one BitTorrent client that finds one
+// seeder in one way: by the DHT, or by a tracker over HTTP or UDP. The seeder (seeder.ts) is
+// announced at the first gateway, and must be found at the second one. Then the client starts,
+// which knows the third gateway only. So everything that it finds has passed through the network.
 //
 // The client's machine and the tracker's name have both versions of IP, and the seeder has only
 // IPv4.
@@ -62,7 +62,10 @@ export async function runRows(
   if (failed.length > 0) throw new Error(`failed: ${failed.join(', ')}`)
 }
 
-/** @param host that of the client */
+/**
+ * Runs one client.
+ * @param host the number of the client's host
+ */
 async function runRow(
   { client, way }: Choice,
   network: Network,

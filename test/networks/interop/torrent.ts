@@ -5,7 +5,10 @@ import { sharedPrefixBits } from '@halley/membership'
 
 export const PIECE_BYTES = 32_768
 const PIECES = 8
-/** Only one random id in 4,096 is as near to the info-hash. */
+/**
+ * How many leading bits the info-hash shares with `near`. Only one random id in 4,096 shares as
+ * many.
+ */
 const NEAR_BITS = 12
 
 export interface Torrent {

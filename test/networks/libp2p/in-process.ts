@@ -1,5 +1,5 @@
-// A libp2p transport without sockets, for addresses such as /memory/a. It stands for the transports
-// that programs bring.
+// A libp2p transport without sockets, for addresses such as /memory/a. Tests use it as an example
+// of a transport that a program passes to `createNode`.
 import {
   type Listener,
   type ListenerEvents,

@@ -1,4 +1,4 @@
-// Swarms and torrents through a Mainline that consists of one gateway, on loopback.
+// Tests swarms and torrents through a Mainline DHT that consists of one gateway, on loopback.
 // test/networks/nat/mainline.ts has routers and libtorrent.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'

@@ -52,7 +52,7 @@ export async function echo(stream: Stream): Promise<void> {
   await stream.close()
 }
 
-/** Resolves to the answer. */
+/** Sends a text on a new stream, and resolves to the answer. */
 export async function say(
   from: Libp2p,
   to: DialTarget,

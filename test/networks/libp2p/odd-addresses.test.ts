@@ -1,5 +1,5 @@
-// Addresses that parse as text, but that libp2p cannot store or must not dial, in the messages that
-// carry them as text.
+// Tests what a node does with addresses that parse, but that libp2p cannot store or must not dial.
+// They arrive as text: in an introduction, an announcement, and the record of a ring's member.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeFrames } from '../../../packages/dht/network/src/links/frames.ts'

@@ -1,5 +1,5 @@
 // A program sends its last bytes to a peer whose process is paused, closes the stream, and stops
-// its node.
+// its node. The stop must wait if those bytes could be lost, and must not wait otherwise.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
@@ -49,7 +49,7 @@ test('the stop leaves a few bytes to the machine, and waits if they could be los
   peer.child.kill('SIGSTOP')
   const waiting = [many.sendAndStop(200_000), reporting.sendAndStop(6)]
   const late = (ms: number) => setTimeout(ms, 'it waits', { ref: false })
-  // A stop that waits out a gap takes 45 s.
+  // A stop that waited for the peer would take 45 s.
   assert.equal(await Promise.race([few.sendAndStop(5), late(30_000)]), undefined)
   assert.equal(await Promise.race([...waiting, late(2_000)]), 'it waits')
   peer.child.kill('SIGCONT')

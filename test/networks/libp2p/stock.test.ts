@@ -96,7 +96,7 @@ function testPeers(start: Start): void {
   })
 
   it('tells a topology when a peer gains a protocol, loses it, and leaves', async (t) => {
-    // A push of its own accord could arrive after the peer has left.
+    // Automatic pushes are off, because one could arrive after the peer has left.
     const services = {
       push: identifyPush({ ...PATIENT, runOnSelfUpdate: false, debounce: 0, maxOutboundStreams: 4 })
     }

@@ -287,7 +287,7 @@ test('the node that stores the topic gets no socket with what it sees, nor with 
     new RegExp(`photos|${Buffer.from('photos').toString('hex')}`)
   )
 
-  // A storing node could write into the topic's bucket. The test takes the shorter way.
+  // A storing node could write into the topic's bucket. The test just announces instead.
   await home.topics.announce(new Secret('photos').topic)
   const lured = Promise.withResolvers<Uint8Array>()
   await home.libp2p.handle(protocol, async (stream) => {

@@ -18,7 +18,7 @@ export function quote(page: string, pattern: RegExp): string {
   return text ?? assert.fail(`${page} has nothing like ${pattern}`)
 }
 
-/** It is removed when this process ends. */
+/** Makes a temporary folder, which is removed when this process ends. */
 export function newFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'halley-machine-'))
   process.once('exit', () => rmSync(folder, { recursive: true }))

@@ -11,7 +11,7 @@ export interface Job {
   readonly does: 'store' | 'put' | 'visit'
   readonly nodes: number
   readonly options: CreateNodeOptions
-  /** The module of Halley. */
+  /** The module to import Halley from: `halley`, or the entry of another checkout. */
   readonly from: string
 }
 

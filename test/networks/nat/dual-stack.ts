@@ -56,7 +56,8 @@ export async function runDualStack(internet: Internet): Promise<void> {
     (await meet(joe, seeder)).startsWith(addressOf(6, 21)),
     'a proved address comes before a relay'
   )
-  // A node with `announce` takes no relays, so this dial needs a bridge.
+  // A node with `announce` takes no relays, so this dial has to go through the server, which has
+  // both IP versions.
   assert.match(await meet(eve, announced), /p2p-circuit/)
   console.log('all pairs have connected, and directly where they have an IP version in common')
 }

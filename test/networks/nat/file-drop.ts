@@ -1,9 +1,9 @@
-// Both programs of examples/file-drop between two machines behind routers, with loss. The
+// Runs both programs of examples/file-drop between two machines behind routers, with loss. The
 // receiver's clock is an hour slow.
 //
 //   npm run nat -- file-drop [100ms] [20MB]
 //
-// The time is the round trip between all machines, which needs vde-switch and vde-wirefilter.
+// `100ms` sets the round trip between all machines, which needs vde-switch and vde-wirefilter.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'

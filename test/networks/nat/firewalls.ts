@@ -1,5 +1,5 @@
-// Servers whose public ports are closed: one behind the manual's nginx, one with an opening for
-// only IPv4, and a cluster in a private network.
+// Tests servers whose public ports are closed: one behind the manual's nginx, one with an opening
+// for only IPv4, and a cluster in a private network.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
@@ -92,7 +92,10 @@ async function halfOpen(internet: Internet): Promise<void> {
   console.log('the status names the IP version that is closed')
 }
 
-/** Peers would dial the public addresses first, and wait for their timeouts. */
+/**
+ * Nodes whose public addresses are blocked must not advertise them. Peers would dial those first,
+ * and wait for the timeouts.
+ */
 async function inPrivateNetwork(internet: Internet): Promise<void> {
   const lan = await internet.router('private network', 'port-restricted', 102)
   const start = async (host: number, bootstrap: readonly string[]) => {

@@ -1,6 +1,7 @@
-// A laptop's line loses every packet for 20 s. Its program's streams survive that on each kind of
-// connection, while the nodes give each other up as usual. They also survive while the laptop is
-// offline, and end when it comes back in another network.
+// Tests a gap: a laptop's line loses every packet for 20 s. The streams of its program survive that
+// on direct, hole-punched and relayed connections, although Halley treats the peers as down
+// meanwhile. The streams also survive while the laptop is offline, and end when it comes back in
+// another network.
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Stream } from '@libp2p/interface'

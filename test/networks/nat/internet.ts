@@ -1,5 +1,5 @@
-// Checks the simulated Internet itself. A test that passes because its line was not slow, or its
-// gap no gap, would prove nothing.
+// Checks the simulated Internet itself. A test that passes because its line was not slow, or
+// because no packet was really lost, would prove nothing.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { createSocket } from 'node:dgram'
@@ -78,7 +78,10 @@ function asker(version: 4 | 6) {
   return { ask, answers }
 }
 
-/** The way out is a cable whose other end is in the same throwaway namespace. */
+/**
+ * Checks that `new Internet()` refuses a namespace with a link that might lead out. The link is
+ * harmless: its other end is in the same throwaway namespace.
+ */
 function refusesWayOut(): void {
   const create = `import('${import.meta.resolve('../../support/internet.ts')}').then(({ Internet }) => new Internet())`
   const script = 'ip link add name uplink type veth peer name other && "$0" --eval "$1"'

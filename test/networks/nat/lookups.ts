@@ -1,9 +1,9 @@
-// The first get of visiting nodes, in a network that is too large to connect everybody: with UDP
-// and without, behind NAT, and with loss.
+// Measures and checks the first get of visiting nodes, in a network that is too large to connect
+// everybody: with UDP and without, behind NAT, and with loss.
 //
 //   npm run nat -- lookups [ipv6] [100ms] [FOLDER]
 //
-// The time is the round trip between all machines, which needs vde-switch and vde-wirefilter.
+// `100ms` sets the round trip between all machines, which needs vde-switch and vde-wirefilter.
 // FOLDER is another checkout to measure.
 import assert from 'node:assert/strict'
 import { createInterface } from 'node:readline'
@@ -11,7 +11,7 @@ import { type Internet, type Machine, publicIp } from '../../support/internet.ts
 import type { Done, Job } from './crowd.ts'
 
 const SERVERS = 3
-/** The nodes of a server, and the visitors of a scene. */
+/** The number of nodes on each server, and of visiting nodes in each scene. */
 const NODES = 9
 
 export async function runLookups(internet: Internet, words: readonly string[]): Promise<void> {

@@ -1,5 +1,5 @@
-// Programs behind routers meet through a Mainline of unmodified libtorrent, without any server of
-// Halley. A quarter of its nodes are dead, and each line loses 5 % of the packets.
+// Programs behind routers meet through a Mainline DHT of unmodified libtorrent, without any server
+// of Halley. A quarter of its nodes are dead, and each line loses 5 % of the packets.
 //
 //   npm run nat -- mainline-pair [100ms]     a restart, a new address, symmetric NATs, and forged
 //                                            entries
@@ -7,7 +7,7 @@
 //   npm run nat -- mainline-tunnel [100ms]   examples/tunnel
 //   npm run nat -- mainline-torrents         halley-dht/bittorrent and libtorrent find each other
 //
-// The time is the round trip between all machines, which needs vde-switch and vde-wirefilter.
+// `100ms` sets the round trip between all machines, which needs vde-switch and vde-wirefilter.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -29,7 +29,10 @@ const NODES = 48
 const OPTIONS = { ...VISITOR, mainline: true }
 const TUNNEL = new URL('../../../examples/tunnel/tunnel.ts', import.meta.url).pathname
 
-/** To be called when all machines exist. The nodes of libtorrent are at the hosts 10 to 57. */
+/**
+ * Starts the DHT. Call it after all other machines exist, because it sets the loss and the delay of
+ * their lines. The nodes of libtorrent are at the hosts 10 to 57.
+ */
 async function startMainline(internet: Internet, words: readonly string[]) {
   requireInstalled([LIBTORRENT_MODULE])
   const { call, start } = await startMachines(internet, 'libtorrent')
@@ -137,8 +140,8 @@ export async function runMainlinePair(internet: Internet, words: readonly string
   }
   assert.deepEqual(await warningsOf(ann), [])
 
-  // Three nodes have joined the topic, and one of them has moved. Each has up to twelve knocks in
-  // 17 minutes.
+  // The bound: three nodes have joined the topic, and one of them has moved, which makes four
+  // senders. Each sends an entry at most twelve hole-punching packets in 17 minutes.
   const { packets, bytes } = countKnocks()
   console.log(`${FORGED} forged entries have cost ${packets} packets with ${bytes} bytes`)
   assert.ok(packets >= FORGED && packets <= 4 * 12 * FORGED && bytes <= 140 * packets)
@@ -212,7 +215,7 @@ export async function runMainlineCrowd(
     kept.swarms = await Promise.all([node, ...others].map((one) => one.topics.join('crowd')))
   }
   await Promise.all(laptops.map((laptop) => laptop.run(populate)))
-  // These routers lead no packet back into their own LAN, so each peer can reach the 16 in other
+  // These routers do no hairpinning, so each peer can reach the 16 in other
   // homes.
   const counts = () =>
     Promise.all(

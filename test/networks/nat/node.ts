@@ -1,5 +1,5 @@
-// A Halley node that a test drives: it gets one request in each line of standard input, and answers
-// in lines of standard output.
+// The process of a Halley node that a test drives through test-node.ts: it gets one request in each
+// line of standard input, and answers in lines of standard output.
 import { createInterface } from 'node:readline'
 import { setTimeout } from 'node:timers/promises'
 import { runInThisContext } from 'node:vm'
@@ -28,10 +28,13 @@ export interface Request {
   readonly put?: { readonly value?: string; readonly code?: string }
 }
 
-/** What a function that a test sends here has instead of its closure. */
+/**
+ * The first argument of a function that `TestNode.run` sends to this process. The function travels
+ * as text, so it cannot use its closure.
+ */
 export interface Scope<Kept = object> {
   readonly node: Awaited<ReturnType<typeof createNode>>
-  /** Stays from one call to the next. */
+  /** State that is kept from one call to the next. */
   readonly kept: Kept
   readonly until: typeof until
   /** For further nodes in the same process. */

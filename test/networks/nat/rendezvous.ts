@@ -1,5 +1,5 @@
-// socat and curl against the names of examples/rendezvous. The program that a name leads to is
-// behind a router, and moves to another one while socat talks to it. Then the caller is behind a
+// Tests socat and curl against the names of examples/rendezvous. The program that a name leads to
+// is behind a router, and moves to another one while socat talks to it. Then the caller is behind a
 // router too.
 import { once } from 'node:events'
 import { mkdtempDisposable } from 'node:fs/promises'

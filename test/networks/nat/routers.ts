@@ -38,7 +38,7 @@ const CHANGE_MS = 45_000
 
 const OBJECT = 'export default { value: 0, onGet() { return { value: this.value, sum: 1 + 1 } } }'
 
-/** The value, as JSON. */
+/** Gets a key, and returns its value as JSON. */
 async function read(node: TestNode, key: string): Promise<string | undefined> {
   return JSON.stringify((await node.ask<{ value?: unknown }>('get', { key })).value)
 }
@@ -51,7 +51,10 @@ class Tally {
   requests = 0
   readonly #tookMs: number[] = []
 
-  /** @param expected what a get answers */
+  /**
+   * Puts a key, and records it if the put is acknowledged.
+   * @param expected what a get has to answer
+   */
   async put(
     node: TestNode,
     key: string,

@@ -1,4 +1,5 @@
-// What the parts about programs and their streams have in common.
+// Helpers for the parts of `npm run nat`: they start nodes and laptops, connect two nodes, and send
+// bytes over a stream.
 import type { Connection, Stream } from '@libp2p/interface'
 import type { CreateNodeOptions } from 'halley'
 import {
@@ -101,7 +102,7 @@ export function readingsOf(reader: TestNode): Promise<Reading[]> {
   return reader.run(({ kept }: Scope<Kept>) => kept.readings)
 }
 
-/** Opens a stream on the connection of the last meeting, or else on the node's first. */
+/** Opens a stream on the connection that `meet` has made, or else on the node's first. */
 export function openStream(writer: TestNode): Promise<void> {
   return writer.run(async ({ node, kept, until }: Scope<Kept>) => {
     kept.connection ??= await until(() => node.libp2p.getConnections()[0])

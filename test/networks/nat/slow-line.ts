@@ -5,7 +5,7 @@
 //
 // The peer is a server, or else a laptop to which the connection is punched or relayed. With `gap`,
 // the stop begins with 20 s of silence. With `late-tunnel`, the path narrows when the connection
-// has got used to large packets. With FOLDER, it runs that checkout of the previous release.
+// has got used to large packets. With FOLDER, the peer runs that checkout of the previous release.
 import assert from 'node:assert/strict'
 import type { Internet } from '../../support/internet.ts'
 import { eventually, until } from '../../support/wait.ts'

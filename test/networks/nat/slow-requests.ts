@@ -10,7 +10,8 @@ import type { Scope } from './node.ts'
 import { addressOf, homeOf, startAt, VISITOR } from './scenes.ts'
 
 /**
- * They need the line for three seconds, and a silent server is given up after little more than one.
+ * The size of the values. Each takes three seconds on the line, whereas a silent server is treated
+ * as down after little more than one.
  */
 const BYTES = 375_000
 

@@ -1,4 +1,4 @@
-// `topics.join` between laptops behind routers.
+// Tests `topics.join` between laptops behind routers.
 //
 //   npm run nat -- swarm-pair [FOLDER]                 a slow line, a gap, a crash, and peers that
 //                                                      have only a relay
@@ -171,7 +171,9 @@ export async function runSwarmPair(
   )
 }
 
-/** More than a window, and more than the patience of a stop at 1 Mbit/s. */
+/**
+ * More than a yamux window. At 1 Mbit/s, it also takes longer than a stop waits without progress.
+ */
 const FILE_BYTES = 3_000_000
 
 interface Crowd {

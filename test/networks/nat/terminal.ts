@@ -50,12 +50,15 @@ export class Terminal {
     return this.start(command).result()
   }
 
-  /** @returns what the command has printed @throws Error unless it succeeds */
+  /**
+   * Runs a command, and returns what it has printed.
+   * @throws Error unless it succeeds
+   */
   run(command: string): Promise<string> {
     return this.start(command).succeeds()
   }
 
-  /** Repeats a command until it succeeds, and prints a match. */
+  /** Repeats a command until it succeeds and its output matches the pattern. */
   async runUntil(command: string, pattern = /^/): Promise<string> {
     let last = ''
     const succeeds = async (): Promise<boolean> => {

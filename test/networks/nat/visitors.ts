@@ -1,8 +1,8 @@
 // Visiting nodes without `listen`, as the manual starts them, connect directly: across two routers,
-// and behind the same one. Their server has two addresses and is known by a name for the second,
-// from which it has to tell them their own. Another program has one of its UDP ports. Meanwhile, in
-// a network without relays, laptops still announce themselves, for peers on their machines and in
-// their LAN.
+// and behind the same one. Their server has two addresses, and they know it by a name for the
+// second one. So the server has to answer from that address when it tells them their public
+// address. Another program occupies one of the server's UDP ports. Meanwhile, in a network without
+// relays, laptops still announce themselves, for peers on their machines and in their LAN.
 //
 //   npm run nat -- visitors [100ms]
 import assert from 'node:assert/strict'

@@ -1,5 +1,5 @@
-// A node for main.ts. Each line of input restarts its gateway with these options. A line of output
-// says that it knows the other two.
+// A node with a BitTorrent gateway, for main.ts. Each line of input is a set of options as JSON,
+// with which the gateway restarts. It prints a line once it knows the other two gateways.
 import { createInterface } from 'node:readline'
 import { type Bittorrent, startBittorrent } from '@halley/bittorrent'
 import { createNode } from 'halley'

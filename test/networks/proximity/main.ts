@@ -1,6 +1,7 @@
-// Measures proximity with libtorrent. Three regions are network namespaces 100 ms apart, each with
-// a gateway. Clients join a swarm in turn, and the first five peers that each dials may be at most
-// half as far as random ones. The gateways time their clients, so it needs a calm machine.
+// Measures whether the gateways name nearby peers to libtorrent. Three regions are network
+// namespaces 100 ms apart, each with a gateway. Clients join a swarm in turn, and the first five
+// peers that each dials may be at most half as far as random ones. The gateways measure the round
+// trips to their clients, so the test needs a quiet machine.
 //
 //   node test/networks/proximity/main.ts [WAY …]
 import assert from 'node:assert/strict'
@@ -15,7 +16,9 @@ import { until } from '../../support/wait.ts'
 if (!isInside()) process.exit(enterInternet())
 
 const REGIONS = [0, 1, 2]
-/** The founders are not measured, since they find fewer than five neighbours. */
+/**
+ * The first clients, the `founders`, are not measured, since they find fewer than five neighbours.
+ */
 const CLIENTS = { founders: 24, all: 54, gapMs: 300 }
 /**
  * Time for a client to join the DHT and announce itself, which it repeats only after 15 minutes.

@@ -1,5 +1,6 @@
-// Comet's three programs while nodes come and go, and across partitions: as the paper has them, and
-// as the page on porting shows them, with the line that says how they merge.
+// Tests Comet's three programs (seed.test.ts) while nodes come and go, and across partitions. Each
+// runs in two forms: unchanged from the paper, and ported as docs/build/objects/host.md shows, with
+// a line that says how it merges.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'

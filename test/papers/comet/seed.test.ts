@@ -1,4 +1,4 @@
-// The examples of Comet's paper, in JavaScript and otherwise unchanged.
+// Runs the examples of Comet's paper, in JavaScript and otherwise unchanged.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'
@@ -6,7 +6,8 @@ import { nodesOf } from './deploy.ts'
 
 const two = (network: TestNetwork) => nodesOf(network, 4) as [TestNode, TestNode]
 
-// The three programs of the lecture, line for line. It leaves the body of selectReplicas open.
+// Comet's three programs, line for line as a lecture on Comet shows them. The lecture leaves the
+// body of selectReplicas open.
 const COUNTER = `export default {
   value: 'Hello world!',
   getCount: 0,

@@ -1,4 +1,5 @@
-// selectReplicas(neighbors): an object chooses the nodes that hold copies besides its homes.
+// Tests `selectReplicas(neighbors)`, by which an object chooses the nodes that hold copies besides
+// its homes.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'

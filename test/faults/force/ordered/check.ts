@@ -32,6 +32,15 @@ export function checkOrder(history: readonly Seen[]): Violation[] {
 
 type Check = (answers: readonly Seen[]) => Iterable<string>
 
+/**
+ * Each check yields a message for each violation:
+ *
+ * - same answer: all attempts of one request get the same answer
+ * - one winner: no two requests change the object to the same count
+ * - nothing else: every change, and every entry of a list, comes from a client's request
+ * - real time: the order of the counts agrees with the order of requests that did not overlap
+ * - growing revisions: a higher count has a higher revision
+ */
 const CHECKS: Readonly<Record<string, Check>> = {
   *'same answer'(answers) {
     const first = new Map<string, Seen>()
@@ -64,6 +73,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
 
   *'real time'(answers) {
+    // The position in the order: by count, and a change before the reads that show its count.
     const rank = ({ count, did }: Seen): number => 2 * count + Number(did !== 'changed')
     const ranked = answers.toSorted((a, b) => rank(a) - rank(b) || a.endedAt - b.endedAt)
     // Of all answers that come earlier in the order, the one whose request began last.
@@ -86,7 +96,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   }
 }
 
-/** By the count that they led to. */
+/** The answers that report a change, by the count after that change. */
 function changesOf(answers: readonly Seen[]): Map<number, Seen> {
   return new Map(answers.filter(({ did }) => did === 'changed').map((seen) => [seen.count, seen]))
 }

@@ -11,7 +11,9 @@ import type { Seen } from './check.ts'
 
 /** An attempt has this long before the next one begins. */
 const HEDGE_MS = 500
-/** Longer than a node takes to answer that it has failed. */
+/**
+ * The timeout of one attempt. It is longer than a node takes to answer that a request has failed.
+ */
 const ATTEMPT_MS = 20_000
 /** A request that has no answer after this time ends the run. */
 const REQUEST_MS = 180_000
@@ -60,7 +62,10 @@ export class Clients {
     this.#prng = prng
   }
 
-  /** @param id by default a new one */
+  /**
+   * Sends a request through one node after the other, and returns the first answer.
+   * @param id its idempotency key, without the object's key. Default: a new one
+   */
   async ask(request: Request, id = this.newId()): Promise<Answer> {
     const { names } = this.#nodes
     const startedAt = performance.now()
@@ -134,7 +139,9 @@ export class Clients {
   }
 }
 
-/** The beginning of the message tells the causes of one code apart. */
+/**
+ * Names a failure by its code and the start of its message, because one code has several causes.
+ */
 function reasonOf({ code, message }: { readonly code: string; readonly message: string }): string {
   return `${code} ${message.replace(/\d+/g, 'N').slice(0, 60)}`
 }

@@ -13,21 +13,25 @@ import { Clients, USES, type Wait } from './clients.ts'
 
 export interface OrderedSettings {
   readonly seed: string
-  /** After this time, only the replacements follow. */
+  /** After this time, no further random fault begins. Only the replacement of the nodes follows. */
   readonly forMs: number
   /** The names of the faults. Default: all. */
   readonly faults: readonly string[] | undefined
   readonly say: (line: string) => void
 }
 
-/** Objects of each use. They fall into about half of the groups. */
+/**
+ * The number of objects of each use (`USES`). Together they fall into about half of the Raft
+ * groups.
+ */
 const KEYS = 4
 const CLIENTS_PER_KEY = 2
 /** The average pause between two requests of a client. */
 const THINK_MS = 400
 
 /**
- * Faults outlast an election, and some the time after which the overlay replaces a silent member.
+ * The durations of faults. All are longer than an election. The longest also exceeds the time after
+ * which the overlay replaces a silent member.
  */
 const LASTS_MS = [5_000, 5_000, 8_000, 8_000, 20_000]
 
@@ -61,7 +65,8 @@ export async function runOrdered(
     await cluster.healthy()
     for (const fault of schedule(cluster, settings, prng)) {
       const episode = await strike(fault, cluster, prng)
-      // The next fault may take a disk, which is safe only when the groups are whole again.
+      // The next fault may destroy a disk, which is safe only when all groups have all their
+      // members again.
       await cluster.healthy()
       const to = performance.now()
       episodes.push({ ...episode, to })

@@ -1,5 +1,5 @@
-// Draws workflows, and what happens to their runs. A program is a tree, which `sourceOf` prints for
-// Halley and reference.ts interprets.
+// Generates random workflows, and the signals and cancellations that their runs receive. A program
+// is a tree of statements. `sourceOf` prints it as code for Halley, and reference.ts interprets it.
 import type { Prng } from '@halley/basics'
 
 /**
@@ -22,7 +22,7 @@ export type Statement =
   | { readonly kind: 'all'; readonly branches: readonly Block[] }
   | { readonly kind: keyof typeof CLEANUPS; readonly body: Block; readonly cleanup: Block }
 
-/** Calls the log with the value of the winner. */
+/** A race between signals, and a sleep if `ms` is set. The winner's value is written to the log. */
 interface Race {
   readonly kind: 'race'
   readonly label: string
@@ -35,13 +35,16 @@ export type Block = readonly Statement[]
 
 export interface Program {
   readonly body: Block
-  /** It restarts until it has run this often. */
+  /** The workflow restarts itself until its body has run this often. */
   readonly rounds: number
   /** At each tick: the names of signals, or `cancel`. */
   readonly inputs: readonly (readonly string[])[]
 }
 
-/** The first two always clean up, and the others only after an error, which they throw again. */
+/**
+ * The ways to write a cleanup. The first two always run it. The others run it only after an error,
+ * which they throw again.
+ */
 const CLEANUPS = {
   finally: (body: string, cleanup: string) => `try { ${body} } finally { ${cleanup} }`,
   using: (body: string, cleanup: string) =>
@@ -80,8 +83,9 @@ export function drawProgram(prng: Prng): Program {
     }
   }
   /**
-   * Only one branch receives, and none has timers or cleans up without an error, because the order
-   * of events at the same time is not specified.
+   * Draws a block. `place` says whether it runs `alone`, as the `first` of parallel branches, or as
+   * an `other`. Only the first branch receives signals, and no branch has a `setTimeout` or cleans
+   * up without an error, because the order of simultaneous events is not specified.
    */
   const block = (depth: number, place: 'alone' | 'first' | 'other'): Block =>
     some(3, (): Statement => {

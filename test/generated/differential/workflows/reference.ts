@@ -12,9 +12,9 @@ export interface Seen {
 }
 
 interface Wait {
-  /** Of the signals that end it. */
+  /** For a race: the names of the signals that end it. */
   readonly names?: readonly string[]
-  /** Of a request. */
+  /** For a request: how soon it is answered. */
   readonly speed?: keyof typeof ANSWER_MS
   readonly isCleanup?: boolean
   /** A cancellation does not end a `setTimeout`. */

@@ -16,7 +16,11 @@ const LOG = await classCode(`export default class Log {
   all() { return this.lines }
 }`)
 
-/** @param plant changes the bundle @throws AssertionError with the program that differs */
+/**
+ * Runs one seed.
+ * @param plant changes the compiled workflow, so that a test can plant a fault
+ * @throws AssertionError with the program that differs
+ */
 export async function compareRuns(seed: number, plant = (code: string) => code): Promise<void> {
   const prng = createPrng(`differential/workflows/${seed}`)
   const programs = Array.from({ length: PROGRAMS }, () => drawProgram(prng))

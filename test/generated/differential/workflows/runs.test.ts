@@ -7,7 +7,10 @@ import { compareRuns } from './run.ts'
 for (const seed of [0, 3])
   test(`Halley and the reference agree with seed ${seed}`, () => compareRuns(seed))
 
-/** Each changes the bundle, and names one of those seeds that reveals it. */
+/**
+ * Planted faults, which show that the comparison can fail. Each changes the compiled workflow, and
+ * names a seed that reveals it.
+ */
 const PLANTED: Record<string, [seed: number, plant: (code: string) => string]> = {
   'takes no task for cleanup': [0, (code) => code.replaceAll('comet.cleanup(', '(task=>task())(')],
   'lets a lost wait listen': [

@@ -1,4 +1,4 @@
-// Lookups by datagram: odd questions, both outside and inside their encryption.
+// Fuzzes lookups by datagram: sends damaged packets, and odd questions under a valid encryption.
 import { peerIdFromString } from '@libp2p/peer-id'
 import {
   KEY_BYTES,

@@ -1,4 +1,5 @@
-// Dial-back: the fuzzer asks the node to dial it, and answers when the node asks.
+// Fuzzes dial-back, by which a node learns whether others can reach it. The fuzzer asks the node to
+// dial it, and answers when the node asks.
 import { DIAL_BACK_PROTOCOL } from '../../../../packages/dht/network/src/protocol.ts'
 import { endpointOf } from '../../../../packages/dht/network/src/reach/own-networks.ts'
 import { odd } from '../odd.ts'
@@ -11,14 +12,15 @@ export const dialBack: Prepare = async ({ place }, peers) => {
     const { random, round } = turn
     const { port } = await wire.hear()
     turn.reached('question')
-    // The peers agree for a while. So the node is a relay in some rounds, and looks for relays in
-    // others.
+    // All peers give the same `isOpen` during a round. So the node acts as a relay in some rounds,
+    // and looks for relays in the others.
     const answer = {
       at: `/ip4/${random.pick([place.host, place.hostOf(4)])}/tcp/${port}`,
       isOpen: round % 2 === 1
     }
     if (!place.isSealed) wire.say({ refusal: 'no' })
-    // The first answer is the only one that the node has, so it believes it, and looks for a relay.
+    // The first answer is not mutated. The node has no other yet, so it believes this one, and
+    // looks for a relay.
     else if (answers++ === 0) wire.writePrefixed(Buffer.from(JSON.stringify(answer)))
     else wire.say(odd(random, random.chance(0.9) ? answer : { refusal: 'no' }))
     await wire.ended()

@@ -1,5 +1,5 @@
-// The introduction and the greeting, by which two nodes decide whether they belong to one cluster,
-// and the proofs of its secret.
+// Fuzzes the introduction and the greeting, by which two nodes decide whether they belong to one
+// cluster, and the proofs of its secret.
 import type { Connection } from '@libp2p/interface'
 import { keyOf, prove } from '../../../../packages/dht/network/src/cluster/secret.ts'
 import {
@@ -60,7 +60,7 @@ async function introduce(turn: Turn, wire: Wire): Promise<void> {
 interface Part {
   readonly host: Host
   readonly connection: Connection
-  /** 0 if the host has begun the meeting. */
+  /** 0 if the fuzzer's host has opened the stream, and 1 if the node has. */
   readonly side: 0 | 1
   readonly isOdd: boolean
 }

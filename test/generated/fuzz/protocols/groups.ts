@@ -1,6 +1,6 @@
-// The messages about groups of ordered objects, which travel in the message `ordered` (node.ts
-// sends it). The fuzzer invites the node into groups, learns its members from the answers, and then
-// plays their leader, their follower and their client.
+// Fuzzes the messages about Raft groups of ordered objects, which travel in the message `ordered`
+// (node.ts sends it). The fuzzer invites the node into groups, learns its members from the answers,
+// and then plays their leader, their follower and their client.
 
 import type { Prng } from '@halley/basics'
 import { encodeValue, type Message, orderedKey } from '@halley/model'
@@ -20,7 +20,7 @@ import type { Turn } from '../session.ts'
 
 const NONCE = 'f'.repeat(NONCE_DIGITS)
 
-/** It fits every log. */
+/** A heartbeat that every follower accepts, whatever its log holds. */
 const HEARTBEAT = {
   type: 'append',
   previous: { index: 0, term: 0 },
@@ -36,8 +36,8 @@ export class GroupMessages {
   /** What the node has last told of each group. */
   readonly #groups = new Map<number, { epoch: number; member: string; term: number }>()
   /**
-   * The groups whose member has spoken without following the fuzzer. Odd messages seldom make it
-   * follow, so it gets valid heartbeats.
+   * The groups in which the node has a member that does not yet follow the fuzzer as its leader.
+   * Odd messages seldom make it follow, so these groups also get valid heartbeats.
    */
   readonly #unled = new Set<number>()
 
@@ -60,7 +60,10 @@ export class GroupMessages {
     }
   }
 
-  /** A message with one message from the host `self`, usually an odd one. */
+  /**
+   * The next `ordered` message from the host `self`. It holds one group message, usually an odd
+   * one.
+   */
   next({ random }: Turn, self: string, nodeId: string): Message {
     // An odd message may have closed the connection, so a heartbeat is repeated until it is
     // answered.
@@ -111,8 +114,8 @@ function samples(random: Prng, self: string, member: string, term: number): Grou
   const rpcs: RaftMessage[] = [
     { type: 'vote', term, ballot, last },
     { type: 'voted', term, ballot, isGranted: true },
-    // It is accepted only if member, epoch and term are right and the mutation is harmless, so it
-    // is drawn more often.
+    // This append is accepted only if member, epoch and term are right and the mutation is
+    // harmless, so it is drawn more often.
     ...Array<RaftMessage>(5).fill({ ...HEARTBEAT, term, entries, commit: index, round }),
     {
       type: 'append',

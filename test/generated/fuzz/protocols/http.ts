@@ -1,5 +1,5 @@
-// The HTTP interface: every route, with odd parameters, headers and bodies, pipelined, in pieces,
-// and cut off.
+// Fuzzes the HTTP interface: every route, with odd parameters, headers and bodies, pipelined, in
+// pieces, and cut off.
 import { createHash, createPrivateKey, createPublicKey, sign } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
@@ -103,8 +103,8 @@ export function upgrade(random: Prng): Request {
 }
 
 /**
- * Most requests have the right that they need. None may make a member of a ring leave, because it
- * would stop.
+ * Picks a token for a request. Most requests get one with all rights. A request to leave the ring
+ * never does, because the node would stop.
  */
 export function tokenFor(random: Prng, { setup }: Target, path: string): string | undefined {
   if (!setup.isGuarded) return undefined
@@ -206,7 +206,9 @@ function parametersIn(section: string) {
 
 const OBJECT_ROUTES = ROUTES.filter(({ pattern }) => pattern.startsWith('/v1/objects/'))
 
-/** Parameters without which most requests would be refused at once. */
+/**
+ * The probability of including a parameter without which most requests would be refused at once.
+ */
 const USUAL: Readonly<Record<string, number>> = { value: 0.9, key: 0.8, code: 0.5, n: 0.4 }
 
 /** @param forObjects the share of requests that go to the routes of objects */

@@ -1,6 +1,6 @@
-// What a node speaks because it is a libp2p host: the handshake, identify, ping and the Kademlia
-// overlay. Also Halley's messages that a peer has moved or offers to part, and connections that
-// end, after which the node dials.
+// Fuzzes the protocols that a node speaks because it is a libp2p host: the handshake, identify,
+// ping and the Kademlia overlay. It also sends Halley's messages that a peer has moved or offers to
+// disconnect, and ends connections, so that the node dials again.
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { multiaddr } from '@multiformats/multiaddr'
 import {
@@ -40,7 +40,9 @@ export const libp2p: Prepare = async ({ place }, peers) => {
     return all.map((address) => multiaddr(address).bytes)
   }
 
-  /** These messages have addresses. */
+  /**
+   * These messages contain addresses, so they are mutated only in a network namespace (place.ts).
+   */
   function send(turn: Turn, wire: Wire, message: object): void {
     const { random } = turn
     const sent = place.isSealed ? odd(random, message) : message

@@ -1,4 +1,4 @@
-// The Mainline DHT: all queries (BEP 5, 33, 44, 51), and answers to the node's own pings and
+// Fuzzes the Mainline DHT: all queries (BEP 5, 33, 44, 51), and answers to the node's own pings and
 // searches.
 import { createHash, sign } from 'node:crypto'
 import type { Prng } from '@halley/basics'
@@ -42,7 +42,7 @@ export const mainline: Prepare = async (session) => {
           ? { ip, r: { id: idOf(udp), nodes }, y: 'r' }
           : { e: [201, 'no'], y: 'e' }
         const whole = { ...answer, t: query.get('t') }
-        // The answer has addresses.
+        // The answer contains addresses, so it is mutated only in a network namespace (place.ts).
         const sent = place.isSealed
           ? rarelyDamaged(random, bencode(random, odd(random, whole)))
           : encode(whole)

@@ -1,6 +1,6 @@
-// The protocol between nodes: every type of message, sent unasked, and as the answer to the node's
-// own questions. The node asks because the fuzzer's hosts are homes of the keys that HTTP clients
-// use meanwhile.
+// Fuzzes the protocol between nodes: every type of message, sent unasked, and as the answer to the
+// node's own questions. The node asks because the fuzzer's hosts are homes of the keys that HTTP
+// clients use meanwhile.
 import { wallMs } from '@halley/clock'
 import {
   decodeMessage,
@@ -58,8 +58,8 @@ const ANSWERS: Partial<Record<Type, Type>> = {
 }
 
 /**
- * Messages of the node that are kept to be sent back. They have its real actors, counters and
- * digests.
+ * How many of the node's own messages are kept to be sent back. They are useful because they have
+ * its real actors, counters and digests.
  */
 const REPLAYED = 200
 /** A member of the ring that does not exist. */
@@ -78,7 +78,8 @@ export const node: Prepare = async (session, peers) => {
     links.set(host, wire)
     for (;;) {
       const frame = await wire.readFrame(Number.POSITIVE_INFINITY)
-      // A receipt says only that the node is waiting for the end of a frame.
+      // An empty frame is a receipt, which says only that the node is waiting for the end of a
+      // frame.
       if (frame.length === 0) continue
       const question = decodeMessage(frame)
       turn.reached(question.type)
@@ -98,7 +99,7 @@ export const node: Prepare = async (session, peers) => {
 
   function send(turn: Turn, wire: Wire, valid: Message, isOdd: boolean): void {
     const { random, place } = turn
-    // Members have addresses.
+    // A list of members contains addresses, so it is mutated only in a network namespace.
     if (!isOdd || (!place.isSealed && 'members' in valid))
       return wire.writeFrame(encodeMessage(valid), valid)
     // The encoder and the decoder refuse most mutations. Those that pass both are the ones that
@@ -117,9 +118,9 @@ export const node: Prepare = async (session, peers) => {
   }
 
   /**
-   * An admitted peer has the right to change the ring for good: to remove the node, to outweigh it
-   * with members that do not exist, and to pin a member's record with the highest stamp. Later
-   * rounds would then reach little.
+   * Whether the record of a member may be sent without ruining the ring. An admitted peer can
+   * change the ring permanently: it can remove the node, outweigh it with members that do not
+   * exist, and pin a member's record with the highest stamp. Later rounds would then reach little.
    */
   function keepsRing({ id, status, stamp, weight }: Member): boolean {
     if (memberIds.includes(id)) return stamp <= session.round + 1 && weight < 4
@@ -273,8 +274,8 @@ export const node: Prepare = async (session, peers) => {
 }
 
 /**
- * In every third round the fuzzer leaves all decisions to the node, so that requests by other
- * protocols succeed.
+ * The answer in every third round. It accepts writes, has no records, and declines to coordinate,
+ * so that requests by other protocols succeed.
  */
 function harmlessAnswer({ type, id }: Message): Message | undefined {
   if (type === 'write') return { type: 'stored', id }

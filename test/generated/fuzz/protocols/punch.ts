@@ -1,3 +1,6 @@
+// Fuzzes hole punching: the UDP packets by which a node learns its public address and knocks at a
+// peer, the offers that two peers exchange over a stream, and the packets of the resulting UDX
+// stream.
 import { multiaddr } from '@multiformats/multiaddr'
 import { PUNCH_PROTOCOL, RELAYED_PROTOCOL } from '../../../../packages/dht/network/src/protocol.ts'
 import { endpointOf } from '../../../../packages/dht/network/src/reach/own-networks.ts'

@@ -1,5 +1,5 @@
-// Relays, in all three roles: the node relays between two of the fuzzer's hosts, asks them to relay
-// for it, and is handed connections.
+// Fuzzes relaying, in all three roles: the node relays between two of the fuzzer's hosts, asks them
+// to relay for it, and is handed connections.
 import { RELAY_PROTOCOL, RELAYED_PROTOCOL } from '../../../../packages/dht/network/src/protocol.ts'
 import { bytes, odd, rarelyDamaged } from '../odd.ts'
 import type { Prepare, Turn } from '../session.ts'

@@ -1,4 +1,5 @@
-// The BitTorrent trackers: announcements and scrapes by HTTP (BEP 3, 48) and by UDP (BEP 15).
+// Fuzzes the BitTorrent trackers: announcements and scrapes by HTTP (BEP 3, 48) and by UDP
+// (BEP 15).
 import { keyIn } from '../objects.ts'
 import { bytes, damaged, fieldsOf, odd, oddNumber, textOf } from '../odd.ts'
 import type { Prepare, Turn } from '../session.ts'

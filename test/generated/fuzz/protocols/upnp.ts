@@ -1,5 +1,5 @@
-// UPnP: a mock router, with odd answers to the node's search, odd descriptions, and odd answers to
-// its calls.
+// Fuzzes UPnP: a mock router gives odd answers to the node's search, odd descriptions, and odd
+// answers to its calls.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, type ServerResponse } from 'node:http'

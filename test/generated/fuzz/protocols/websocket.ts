@@ -1,5 +1,5 @@
-// WebSockets: odd messages in valid frames, and valid messages in odd frames (RFC 6455, section
-// 5.2).
+// Fuzzes WebSockets: odd messages in valid frames, and valid messages in odd frames (RFC 6455,
+// section 5.2).
 import type { Prng } from '@halley/basics'
 import { bytes, json, odd, rarelyDamaged } from '../odd.ts'
 import type { Prepare } from '../session.ts'

@@ -1,6 +1,6 @@
-// The model of crdt fields. Each write leaves a mark, and a removal or an assignment strikes out
-// the marks that it has seen. So a merge is a union, and the types differ only in how they are
-// read.
+// The model of crdt fields. Each write adds a record of itself, a `Mark`, and a removal or an
+// assignment strikes out the marks that it has seen. So a merge is a union, and the types differ
+// only in how they are read.
 import type { Change } from './terms.ts'
 
 interface Mark {

@@ -18,6 +18,7 @@ import {
   withTimer
 } from './versions.ts'
 
+/** The versions that one side holds, including deleted and expired ones. */
 export type Copy = readonly Version[]
 
 export const isLive = ({ isDeleted, lastBeat }: Version, beat: number) =>
@@ -37,6 +38,7 @@ export function seenOf(copy: Copy, beat: number): Seen {
   return { versions, isConflict: live.length > 1 }
 }
 
+/** With more orders of merging than this, the model gives up on a history. */
 const ORDERS = 2_000
 
 /** Merges pairs until none merges any more. Three sides may meet in any order. */
@@ -66,7 +68,8 @@ export function settle(copy: Copy, beat: number, applied: Set<Rule>, staysApart 
 }
 
 /**
- * Runs the timers that are due. Each sibling runs its one-shot timer, and one the repeating timer.
+ * Runs the timers that are due. Each sibling runs its own one-shot timer. Only one sibling runs the
+ * repeating timer.
  */
 export function runTimers(copy: Copy, until: number, now: Now): Copy[] {
   let results = [copy]
@@ -99,7 +102,12 @@ export function runTimers(copy: Copy, until: number, now: Now): Copy[] {
   return results
 }
 
-/** @returns the new siblings, or the code of the error */
+/**
+ * Applies a request to a copy.
+ * @param saved the last export, which a restore brings back
+ * @param ofClass the deployed code, if the object is an instance of a class
+ * @returns the new siblings, or the code of the error
+ */
 export function serve(
   copy: Copy,
   request: Request,

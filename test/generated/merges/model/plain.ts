@@ -1,4 +1,5 @@
-// The model of a plain value.
+// The model of a plain value, which has no code: a write replaces the writes that it has seen, and
+// concurrent writes become siblings. compare.ts calls it.
 import type { Request, Seen } from './terms.ts'
 
 export interface Write {
@@ -18,7 +19,10 @@ export function settleWrites(writes: readonly Write[]): Write[] {
   return kept.sort((a, b) => a.step - b.step)
 }
 
-/** @param read the writes that the get has seen whose context a put passes */
+/**
+ * Applies a request to one side's writes.
+ * @param read the writes that the last `save` saw. A put with a context replaces these
+ */
 export function serveWrite(
   copy: readonly Write[],
   request: Request,

@@ -1,4 +1,5 @@
 // The rules of docs/build/objects/concurrent.md, for two versions of an object with code.
+// objects.ts applies them to each pair of siblings. terms.ts defines the terms.
 import { isDeepStrictEqual } from 'node:util'
 import { mergeFields } from './fields.ts'
 import type { TimerName } from './terms.ts'
@@ -176,7 +177,8 @@ function mergeSides(a: Side, b: Side, applied: Set<Rule>, staysApart: boolean): 
 
   if (staysApart && a.code.merge === 'none') return siblings(a, b)
 
-  // It counts only if the rule alone has kept the object alive.
+  // This outcome counts only if the rule alone has kept the object alive, and no handler has set
+  // the lifetime.
   const lasting = a.lastBeat > b.lastBeat ? a : b
   if (a.lastBeat !== b.lastBeat && !lasting.rest.replication && a.code.merge !== 'strict')
     applied.add('longer lifetime applied')

@@ -1,11 +1,21 @@
 // What a history consists of, and what a client sees of its object. The model, the generator and
-// the runner share these terms.
+// the runner share these terms:
+//
+// - history: a random series of requests to one object
+// - world: the histories of one seed, with the partitions that they share
+// - side: a group of nodes that reach each other during a partition
+// - beat: two simulated minutes, during which the partition stays the same
+// - tick: one run of a timer
+// - edition: the number of a version of the object's code
+// - trace: what the test network did with a history, as its client saw it
+// - rest: the part of a state that is not in crdt fields
 
 /**
  * Time passes in beats. In each, the links change, clients write, timers run, and lifetimes end.
  */
 export const BEAT_MS = 120_000
 export const START = 1_900_000_000_000
+/** When each phase begins within a beat, in milliseconds. */
 export const OFFSETS = { writes: 40_000, ticks: 70_000, expiry: 110_000 }
 
 export const timeOf = (beat: number, offset: number): number => START + beat * BEAT_MS + offset
@@ -51,7 +61,7 @@ export type Request =
   | { readonly do: 'update' | 'ask' | 'resolve'; readonly changes: readonly Change[] }
   | { readonly do: 'delete' | 'save' | 'restore' }
 
-/** The state without a type. */
+/** The part of the state that is not in crdt fields. */
 export interface Rest {
   readonly notes: readonly string[]
   readonly n: number

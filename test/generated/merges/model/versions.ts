@@ -18,7 +18,8 @@ export interface Event {
   /** Equal for the same tick on two sides. */
   readonly cause: string
   /**
-   * `rest` if it has changed the state without a type, whether or not it has written fields too.
+   * `rest` if it has changed state outside the crdt fields, and `fields` if it has changed only
+   * crdt fields. Absent if it has changed neither.
    */
   readonly changed?: 'fields' | 'rest'
   /** The timers that it has set or cleared. */
@@ -30,12 +31,13 @@ export interface Event {
 export interface Version {
   readonly events: ReadonlySet<Event>
   readonly isDeleted: boolean
-  /** Its upgrade has thrown. */
+  /** Set if its upgrade has thrown. A get then leaves this version out. */
   readonly isOutOfSight?: boolean
   readonly code: Code
   readonly rest: Rest
   readonly fields: Fields
   readonly timers: Timers
+  /** The beat in which it expires, or Infinity. */
   readonly lastBeat: number
 }
 
@@ -48,6 +50,7 @@ export interface Now {
 export const eventsOf = (versions: readonly Version[]) =>
   new Set(versions.flatMap(({ events }) => [...events]))
 
+/** The version with one more event behind it. */
 export function after(version: Version, event: Event): Version {
   return { ...version, events: new Set(version.events).add(event) }
 }

@@ -54,7 +54,7 @@ const CLIENT: readonly Table[] = [CLIENT_ERRORS]
 const BITTORRENT: readonly Table[] = [MAINLINE_ERRORS, BITTORRENT_ERRORS]
 /** Errors that handlers get, in addition to those that clients get. */
 const HANDLERS: readonly Table[] = [CALL_ERRORS, STEP_ERRORS]
-/** The codes of those tables that have no HTTP status. */
+/** The codes of `REQUESTS` that have no HTTP status. */
 const UNANSWERED = REQUESTS.map((one) => only(one, (code) => !isAnswered(code)))
 const OF_RUNS = /^(?:RUN_|WORKFLOW_|JOURNAL_|REPLAY_|CLEANUP_|SIGNALS_|STEPS_|REQUEST_UNANSWERED)/
 const RUNS = UNANSWERED.map((one) => only(one, (code) => OF_RUNS.test(code)))

@@ -17,11 +17,15 @@ const APPLICATION_ROUTES = 'docs/reference/http-api.md'
 const OPERATOR_ROUTES = 'packages/interfaces/gateway/operator-api.md'
 
 /**
- * A header or a query parameter that so many routes share is listed among the common parameters.
+ * A header or a query parameter that at least this many routes share is listed among the common
+ * parameters.
  */
 const COMMON_FROM = 8
 
-/** What the page says once for all routes: see `applicationPage`. */
+/**
+ * Matches a header that a route refuses. The page says that once for all routes
+ * (`applicationPage`).
+ */
 const REFUSED_CONDITION = /^`If-(?:None-)?Match`,header,Refused/
 
 /**
@@ -215,7 +219,10 @@ function commonParameters(routes: readonly Described[]): Map<string, string[]> {
   )
 }
 
-/** Sorts rows into those that the route describes itself, and links to those that stand earlier. */
+/**
+ * Sorts rows into those that the route describes itself, and links to those that the page has
+ * described earlier.
+ */
 function withoutRepeats(
   route: Described,
   routes: readonly Described[],

@@ -29,7 +29,8 @@ const MODULES: Readonly<Record<string, string>> = {
 }
 
 /**
- * Fewer inherited properties than this are repeated, because a link would save the reader nothing.
+ * A type links to another one if it inherits at least this many properties from it. Fewer are
+ * repeated, because a link would save the reader nothing.
  */
 const LINKED_FROM = 3
 

@@ -12,7 +12,7 @@ export interface SitePage {
   readonly text: string
 }
 
-/** Under the title of each page. */
+/** The note under the title of each generated page. */
 export const MADE =
   '<!-- Made from the code by `npm run interfaces`. Change the text there, beside what it describes. -->'
 

@@ -1,5 +1,5 @@
-// restic and curl against the archive (`halley serve archive`) on three machines, one of which dies
-// during a backup.
+// Tests restic and curl against the archive (`halley serve archive`) on three machines, one of
+// which dies during a backup.
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
@@ -14,7 +14,10 @@ const UPLOADS = 100
 
 const hashOf = (content: string | Uint8Array) => createHash('sha256').update(content).digest('hex')
 
-/** @param megabytes of the folder that is backed up */
+/**
+ * Runs the part `archive`.
+ * @param megabytes the size of the folder that is backed up
+ */
 export async function runArchive(scene: Scene, megabytes: number): Promise<void> {
   const [, , dying] = await scene.machines((host) => ['--data', join(scene.folder, `node ${host}`)])
   const repository = (host: number) =>
@@ -48,7 +51,7 @@ export async function runArchive(scene: Scene, megabytes: number): Promise<void>
 }
 
 /**
- * An upload and a download that each stop in the middle. The file is larger than what sockets
+ * An upload and a download that each pause in the middle. The file is larger than what sockets
  * buffer.
  */
 async function slowly(scene: Scene): Promise<void> {

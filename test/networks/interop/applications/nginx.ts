@@ -112,7 +112,10 @@ const CASES: Record<string, Case> = {
 
 let asked = 0
 
-/** The site. It tells in a header what it was asked, and whether that was for this client. */
+/**
+ * The site behind both proxies. It repeats the request in the header `X-Seen`, and counts its
+ * calls, so that `ask` can tell a cached answer from a fresh one.
+ */
 export async function answerCase(
   request: IncomingMessage,
   response: ServerResponse
@@ -145,7 +148,10 @@ export async function answerCase(
     .end(body)
 }
 
-/** @param halley and `nginx` are URLs of proxies in front of `answerCase` */
+/**
+ * Sends each case through both proxies, and compares the answers. `halley` and `nginx` are the URLs
+ * of proxies in front of `answerCase`.
+ */
 export async function compareWithNginx(halley: string, nginx: string): Promise<void> {
   const answers: [string, unknown, unknown][] = []
   for (const [name, [, , ...requests]] of Object.entries(CASES))
@@ -160,7 +166,7 @@ export async function compareWithNginx(halley: string, nginx: string): Promise<v
   compare('nginx', answers)
 }
 
-/** These describe the proxy, the moment or the connection. */
+/** Headers that are not compared, because they describe the proxy, the time or the connection. */
 const OWN =
   /^(?:accept-ranges|age|cache-status|connection|content-length|date|keep-alive|server|transfer-encoding)$/
 

@@ -1,4 +1,4 @@
-// Sends the same requests to the topics and to `ntfy serve`, and compares the answers.
+// Sends the same requests to `halley serve topics` and to `ntfy serve`, and compares the answers.
 // examples/topics/README.md lists the known differences.
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
@@ -233,7 +233,7 @@ async function ask(origin: string, [line, body, headers = {}]: Asked) {
     if (name === 'link') return undefined
     return name === 'id' || name === 'error' ? typeof value : value
   }
-  // Only Halley names server-sent events, so that a browser resumes by itself.
+  // Only Halley gives server-sent events an id, so that a browser resumes by itself.
   const lines = text.split('\n').filter((one) => !one.startsWith('id: '))
   const events = lines.map((one) =>
     /^(data: )?\{/.test(one) ? JSON.parse(one.replace(/^data: /, ''), plain) : one

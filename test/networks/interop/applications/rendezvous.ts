@@ -1,5 +1,5 @@
-// curl and socat against the names of `halley serve rendezvous` on three machines. `npm run nat`
-// puts routers between them.
+// Tests curl and socat against the names of `halley serve rendezvous` on three machines.
+// `npm run nat` puts routers between them.
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -77,8 +77,8 @@ export async function runRendezvous(scene: Scene): Promise<void> {
       refused++
       return false
     }
-    // A machine waits out a slow node only for a name at which it has lately found listeners
-    // (webhooks.ts).
+    // Each machine first sends one webhook by itself. A machine waits for a slow node only if it
+    // has recently found listeners for the name (webhooks.ts).
     for (const at of [0, 1, 2])
       await until(() => send('first', at), 'a first webhook to be accepted')
     got.length = 0

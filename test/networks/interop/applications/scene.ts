@@ -1,8 +1,9 @@
 // What the tests of the five applications share: three machines with host names, clients, and a
 // temporary folder.
 //
-// The first machine shares its network with the clients, so that a test can be a local program of
-// it. The third one is behind a tunnel.
+// The first machine shares its network with the clients, so that the test's own servers count as
+// local programs of that machine. The third one is behind a tunnel, which carries only small
+// packets.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -97,7 +98,7 @@ export class Scene {
     return this.#internet.server(nameOf(host), host, [4, 6])
   }
 
-  /** Of a machine, by its host name. */
+  /** The application's URL at a machine, with its host name. */
   url(host: number, path = '/'): string {
     return `http://${nameOf(host)}:${this.#port}${path}`
   }
@@ -138,7 +139,7 @@ export class Scene {
     )
   }
 
-  /** Returns the file's path. */
+  /** Writes a file into the temporary folder, and returns its path. */
   write(name: string, content: string | Uint8Array): string {
     writeFileSync(join(this.folder, name), content)
     return join(this.folder, name)

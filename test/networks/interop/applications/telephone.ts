@@ -1,5 +1,5 @@
-// SIPp and baresip against the SIP proxy (`halley serve telephone`) on three machines, one of which
-// dies.
+// Tests SIPp and baresip against the SIP proxy (`halley serve telephone`) on three machines, one of
+// which dies.
 import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'

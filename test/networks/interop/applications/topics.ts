@@ -1,5 +1,5 @@
-// curl and the ntfy client against the topics (`halley serve topics`) on three machines, one of
-// which dies while messages are published.
+// Tests curl and the ntfy client against the topics (`halley serve topics`) on three machines, one
+// of which dies while messages are published.
 import { setTimeout as pause } from 'node:timers/promises'
 import { until } from '../../../support/wait.ts'
 import { compareWithNtfy } from './ntfy.ts'
@@ -45,7 +45,7 @@ export async function runTopics(scene: Scene): Promise<void> {
 
   const [, , dying] = await scene.machines()
   await publish('curl', 1, 'news', 'first')
-  // The group of a topic rests after 10 s without requests.
+  // The Raft group of a topic goes quiet after 10 s without requests, so this waits longer.
   const slowly = async () => {
     await publish('curl', 1, 'quiet', 'before')
     const got = subscribe('ntfy', 2, 'quiet')

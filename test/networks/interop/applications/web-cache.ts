@@ -1,6 +1,6 @@
-// curl, dig and Chromium against the web cache (`halley serve web-cache`) on three machines, one of
-// which dies. One site is nginx, whose log shows the requests that reached it. The other is a
-// program that streams, and that nginx caches too.
+// Tests curl, dig and Chromium against the web cache (`halley serve web-cache`) on three machines,
+// one of which dies. One site is nginx, whose log shows the requests that reached it. The other is
+// a program that streams, and that nginx caches too.
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -20,7 +20,8 @@ const CLIENTS = 1_000
 export async function runWebCache(scene: Scene): Promise<void> {
   const program = createServer(async (request, response) => {
     if (request.url !== '/slow') return answerCase(request, response)
-    // It hesitates before its head, and then echoes the request's body as that comes.
+    // The site pauses before it sends the headers, and then echoes the request's body as it
+    // arrives.
     await pause(HESITATION_MS)
     request.pipe(response.writeHead(200, { 'content-type': 'text/event-stream' }))
   }).listen(PROGRAM_PORT, ip4(SITE))

@@ -1,6 +1,7 @@
-// Tries `halley lab crawl --every` against known truth: nodes come and go by a schedule, in real
-// time. Meanwhile the crawler is killed and started again, and later its link fails for a crawl.
-// Its median session has to be within one interval of the true one.
+// Checks `halley lab crawl --every` against a network whose churn is known: nodes come and go by a
+// schedule, in real time. Meanwhile the crawler is killed and started again, and later its link
+// fails for a crawl.
+// The median session length that it reports has to be within one interval of the true one.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -18,14 +19,15 @@ import { until } from '../../../support/wait.ts'
 import { LIBTORRENT_MODULE } from '../../interop/clients.ts'
 import { type Kind, PROGRAMS, startMachines } from './machines.ts'
 
-/** A silent node of Mainline takes twelve seconds of a crawl. */
+/** The interval between crawls. A Mainline node that does not answer delays a crawl by 12 s. */
 const EVERY_MS = 15_000
 /** The nodes that stay throughout, and those that come and go. */
 const [STAYING, VISITING] = [4, 15]
 /**
- * All times are in intervals. The first node, where the crawls begin, leaves before the restart.
- * The outage lasts as long as a failed crawl, which is up to four intervals. A session that ends in
- * it is not known to one interval, so it comes after most have ended.
+ * When each event happens, in multiples of `EVERY_MS`. The first node, where the crawls begin,
+ * leaves before the crawler is killed and restarted. The outage lasts as long as a failed crawl,
+ * which is up to four intervals. The end of a session during the outage cannot be timed to one
+ * interval, so the outage comes after most sessions have ended.
  */
 const AT = { firstLeaves: 3.4, kill: 5.1, outage: 10.9, end: 17.9 }
 

@@ -1,8 +1,9 @@
-// Tries `halley lab crawl` against known truth. A tenth of a network's nodes restart under new ids,
-// a tenth move, and a twentieth are replaced by nodes elsewhere. Then 5 % of the packets between
-// machines are lost, in each direction, and the crawl begins. NetworkX reads its graph, which is
-// compared with what the nodes' own programs report. Most nodes of libtorrent also take a new id
-// when they learn their address (BEP 42), so half of their entries are stale.
+// Checks `halley lab crawl` against a network whose routing tables are known. A tenth of a
+// network's nodes restart under new ids, a tenth move, and a twentieth are replaced by nodes
+// elsewhere. Then 5 % of the packets between machines are lost, in each direction, and the crawl
+// begins. NetworkX reads its graph, which is compared with what the nodes' own programs report.
+// Most nodes of libtorrent also take a new id when they learn their address (BEP 42), so half of
+// their entries are stale.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
