@@ -157,6 +157,11 @@ export interface ExportPage {
   readonly flaw?: string
   /** On that one too: the highest revision of any group. */
   readonly revision?: number
+  /**
+   * On the last page of always-writable objects: how many objects all pages have. Present only if
+   * they have covered as many of this node's copies as its disk has records, so none was skipped.
+   */
+  readonly total?: number
   /** Present if there is another page: the cursor to pass for it. */
   readonly next?: string
 }
@@ -230,6 +235,11 @@ interface Cursor {
   readonly silent: readonly NodeId[]
   /** How many other nodes answered. The stored cursor of an interrupted export may lack it. */
   readonly answered?: number
+  /** The copies that this node had at the first page, and how many the pages have listed. */
+  readonly held?: number | undefined
+  readonly listed?: number
+  /** The objects on the pages so far. */
+  readonly total?: number
 }
 
 /** Every number of copies that an object can have. */
@@ -260,25 +270,39 @@ function isCursor({ after, silent, ns }: Cursor): boolean {
  * Converts the records that the nodes sent into a page of the export.
  * @param before the cursor with which this page was requested
  * @param asked how many other nodes were asked
+ * @param countHeld counts the records on this node's disk, without its index
  */
 export function exportPage(
   page: Collected,
   before: string | undefined,
   now: Millis,
-  asked = 0
+  asked = 0,
+  countHeld?: () => number
 ): ExportPage {
   const { objects, unread, ns, more } = page
-  const silent = [
-    ...(before === undefined ? [] : decodeCursor(before, isCursor).silent),
-    ...page.silent
-  ]
+  const cursor = before === undefined ? undefined : decodeCursor(before, isCursor)
+  const silent = [...(cursor?.silent ?? []), ...page.silent]
+  const held = cursor === undefined ? countHeld?.() : cursor.held
+  const listed = (cursor?.listed ?? 0) + (page.own ?? 0)
+  const shown = objects.flatMap(({ key, record }) => exported(key, record, now) ?? [])
+  const total = (cursor?.total ?? 0) + shown.length
+  const isCounted = more === undefined && listed === held && listed === countHeld?.()
   const answered = asked - page.silent.length
   return {
-    objects: objects.flatMap(({ key, record }) => exported(key, record, now) ?? []),
+    objects: shown,
     unread,
     silent,
+    ...(isCounted && { total }),
     ...(more !== undefined && {
-      next: encodeCursor({ ns, after: more, silent, answered } satisfies Cursor)
+      next: encodeCursor({
+        ns,
+        after: more,
+        silent,
+        answered,
+        held,
+        listed,
+        total
+      } satisfies Cursor)
     })
   }
 }

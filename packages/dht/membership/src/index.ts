@@ -23,13 +23,13 @@ export { type KnownPeer, Roster } from './overlay/roster.ts'
 export { type Role, Standing, type StandingEffect } from './overlay/standing.ts'
 export { Coordinates } from './peers/coordinates.ts'
 export {
+  BATCHES_LEVEL,
   formatPeerVersion,
   OLDEST_PEER,
   OWN_LEVEL,
   ownPeerVersion,
   type PeerVersion,
   parsePeerVersion,
-  READ_MANY_LEVEL,
   whyOutdated
 } from './peers/peer-version.ts'
 export { Peers, type PeersEffect } from './peers/peers.ts'

@@ -461,6 +461,40 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
   ['the answer to it', { type: 'ended', id: 25, agrees: [true, false] }],
   ['a read of many keys', { type: 'read-many', id: 25, keys: ['k', 'ä'] }],
   ['their copies', { type: 'records', id: 25, records: [{ context: {}, siblings: [] }] }],
+  [
+    'a batch of imports',
+    {
+      type: 'import-many',
+      id: 25,
+      quorum: { n: 3, r: 2, w: 2 },
+      copies: [{ key: 'k', record: { context: {}, siblings: [] } }]
+    }
+  ],
+  [
+    'their results',
+    {
+      type: 'imported',
+      id: 25,
+      results: [
+        { dot: { actor: 'a'.repeat(16), counter: 1 } },
+        {},
+        { failure: { code: 'BUSY', message: 'later' } }
+      ]
+    }
+  ],
+  ['a search for free keys', { type: 'probe-many', id: 25, keys: ['k', 'ä'] }],
+  [
+    'a write of many copies',
+    {
+      type: 'write-many',
+      id: 25,
+      copies: [
+        { key: 'k', record: { context: {}, siblings: [] } },
+        { key: 'ä', hint: 'B', record: { context: {}, siblings: [] } }
+      ]
+    }
+  ],
+  ['the answer to either', { type: 'flags', id: 25, flags: [true, false] }],
   ['a lock', { type: 'lock', id: 26, key: 'k' }],
   ['the end of a lock', { type: 'unlock', id: 26, key: 'k' }],
   ['a lease', { type: 'lease', id: 26, key: 'k', forMs: 1_800_000, bytes: 2_048 }],

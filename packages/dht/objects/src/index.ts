@@ -11,6 +11,7 @@ export { OBJECTS_COUNTS } from './counts.ts'
 export type { CallEffect, ObjectsEffect } from './effects.ts'
 export { withRecordedChanges } from './events/crdt.ts'
 export { withNewNames } from './events/renames.ts'
+export { isPlainImport } from './events/restore.ts'
 export { checkTimers, firstTimers, SELECT_HANDLER, timersFull } from './events/timers.ts'
 export type * from './handlers/calls.ts'
 export { callRefusal } from './handlers/calls.ts'
@@ -44,5 +45,6 @@ export {
   orFailure,
   type Step
 } from './steps/step.ts'
+export { uncertainWrite } from './turns/commits.ts'
 export { stuckLine } from './turns/results.ts'
 export { isDryRun, isForWatcher, isRead, type TurnRequest } from './turns/turn-request.ts'

@@ -32,8 +32,11 @@ import {
   type Caller,
   type ClassVersion,
   type ClientResponse,
+  type Commit,
   type Dot,
+  EMPTY_RECORD,
   type Failure,
+  INCARNATION_DIGITS,
   isOrdered,
   type Key,
   mayExport,
@@ -41,7 +44,9 @@ import {
   type NodeId,
   type ObjectRecord,
   OUT_OF_TURN,
-  type ReadObject
+  type Quorum,
+  type ReadObject,
+  type Sibling
 } from '@halley/model'
 import { type IsSigned, Owners } from './access/owners.ts'
 import type { Debt } from './budgets/debts.ts'
@@ -52,7 +57,7 @@ import type { ObjectsEffect } from './effects.ts'
 import { awaitingUpgrade } from './events/catch-up.ts'
 import { namesUnknownVersions } from './events/conditions.ts'
 import { DECLINED, needsNoHandler, plainReply } from './events/get.ts'
-import { isStranger } from './events/restore.ts'
+import { importedContent, isStranger } from './events/restore.ts'
 import { shouldDecline } from './events/restricted.ts'
 import type { CallResult, Waiting } from './handlers/calls.ts'
 import { Chains } from './handlers/chains.ts'
@@ -523,6 +528,29 @@ export class Objects {
   }
 
   // ── inputs that belong to no turn ──
+
+  /**
+   * The write that imports a plain value under a free key, as `restoreStep` would. Undefined if
+   * that needs a turn, because the key belongs to a class or the clock is in doubt.
+   * @param id a number that no turn has
+   */
+  commitOfImport(
+    id: number,
+    { key, record }: { readonly key: Key; readonly record: ObjectRecord },
+    importer: NodeId,
+    quorum: Quorum
+  ): Commit | undefined {
+    const { classOf, clockAhead, wall } = this.#init
+    const version = record.siblings[0] as Sibling
+    const needsClock = version.expiresAt !== undefined && (clockAhead?.() ?? 0) !== 0
+    if (needsClock || classOf?.(key) !== undefined) return undefined
+    const at = wall()
+    const born = this.#parts.seeds.of(id).slice(0, INCARNATION_DIGITS)
+    const content = importedContent(version, importer, born, at)
+    content.isBlind = true
+    const edits = [{ supersedes: [], content }]
+    return { key, base: EMPTY_RECORD, edits, at, quorum, isBulk: true }
+  }
 
   deadline(): Deadline | undefined {
     return earliest(

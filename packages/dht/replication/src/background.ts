@@ -90,6 +90,8 @@ export type BackgroundInput =
       readonly type: 'storage.indexed'
       readonly entries: readonly IndexEntry[]
       readonly last: boolean
+      /** With `last`: the index has an intact entry for each copy on the disk. */
+      readonly isWhole?: boolean
     }
   /** A page of the index: answers the effect `storage.list`. */
   | { readonly type: 'storage.listed'; readonly id: number; readonly page: Page<IndexEntry> }
@@ -145,9 +147,9 @@ export class Background {
   readonly senders: Senders
   readonly homeRanges: HomeRanges
   readonly calendar: Calendar
+  readonly serving: Serving
   readonly #init: BackgroundInit & BackgroundParts
   readonly #window: Window
-  readonly #serving: Serving
   readonly #exchanges: Exchanges
   readonly #leftovers: Leftovers
   readonly #sweep: Sweep
@@ -281,7 +283,7 @@ export class Background {
       agreement,
       prng: prng.fork('sweep')
     })
-    this.#serving = new Serving({
+    this.serving = new Serving({
       ...parts,
       handoff,
       inbound,
@@ -334,7 +336,7 @@ export class Background {
       this.outages,
       this.timers,
       throttle,
-      this.#serving.queue
+      this.serving.queue
     ]
   }
 
@@ -346,7 +348,7 @@ export class Background {
       case 'placement.neighbours':
         return this.homeRanges.setNeighbours(input.neighbours, now())
       case 'storage.indexed':
-        trees.restore(input.entries, input.last)
+        trees.restore(input.entries, input.last, input.isWhole)
         for (const entry of input.entries) {
           this.calendar.add(entry.position, entry)
           if (entry.apart) this.merges.onSiblings(entry.key)
@@ -423,7 +425,7 @@ export class Background {
     this.#contacts.heard(from, message)
     this.#failureDetector.heard(from, now)
     this.stuckPeers.receive(from, message)
-    return this.outages.receive(from, message) || this.#serving.receive(from, message)
+    return this.outages.receive(from, message) || this.serving.receive(from, message)
   }
 
   /**
@@ -506,7 +508,7 @@ export class Background {
 
   tick(now: Millis): void {
     if (this.#init.throttle.tick(now)) this.#advance()
-    this.#serving.queue.tick(now)
+    this.serving.queue.tick(now)
     this.handoff.tick(now)
     this.#clock.check()
     if (!this.calendar.isEmpty && this.#clock.isStoreDue) this.#remember(this.#uptime)

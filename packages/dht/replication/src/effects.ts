@@ -234,6 +234,8 @@ export interface Collected {
   readonly unread: readonly Key[]
   /** Nodes that did not answer. */
   readonly silent: readonly NodeId[]
+  /** How many of the page's keys this node has listed itself. */
+  readonly own?: number
   /** The wanted values of N for which this page, or a further one, has objects. */
   readonly ns: readonly number[]
   /** Present if there is a further page: the last key of this one. */

@@ -8,6 +8,7 @@
 //
 //   coordinate/   quorum reads and writes
 //   replica/      this node's copies
+//   import/       many keys of an import at a time
 //   hints/        hinted handoff: copies kept for homes that were down
 //   repair/       anti-entropy, scrubbing, and dropping copies that belong elsewhere
 //   ending/       the end of a record's life: expired values shrink to tombstones, and tombstones
@@ -43,6 +44,9 @@ import { Writes } from './coordinate/writes.ts'
 import { REPLICATION_COUNTS } from './counts.ts'
 import type { ReplicationEffect, UptimeRecord } from './effects.ts'
 import type { HintsState } from './hints/handoff.ts'
+import { BatchedWrites } from './import/batched-writes.ts'
+import { takesBatches } from './import/batches.ts'
+import { type FreeKeysInit, findFreeKeys, type LocatedKey } from './import/free-keys.ts'
 import { ExtraCopies } from './leases/extra-copies.ts'
 import type { ReplicationOptions } from './options.ts'
 import { OwnedCopies } from './owned/copies.ts'
@@ -55,7 +59,7 @@ import {
   type Standings,
   TRUSTED_MEMBERS
 } from './preference-lists.ts'
-import type { Copy, Damage } from './replica/copy.ts'
+import { type Copy, type Damage, NO_COPY } from './replica/copy.ts'
 import { createIsPurgeable } from './replica/grace.ts'
 import { Replica } from './replica/replica.ts'
 import { StoredBytes } from './replica/stored-bytes.ts'
@@ -127,6 +131,8 @@ export class Replication {
   readonly #reads: Reads
   readonly #sharedReads: SharedReads
   readonly #writes: Writes
+  readonly #batched: BatchedWrites
+  readonly #importParts: FreeKeysInit
   readonly #verifier: EntryVerifier
   readonly #ownedRequests: OwnedRequests
   readonly #extraCopies: ExtraCopies
@@ -185,10 +191,12 @@ export class Replication {
         changed(key, record, isOwn)
         this.#background.stuck.onCopy(key, record)
       },
-      copyAtHand: (key, isBulk) => {
-        const copy = init.loadAtOnce?.(key, isBulk)
-        // An absent copy needs an epoch, which the replica gives it when it is loaded.
-        if (copy === undefined || isEmptyRecord(copy.record)) return undefined
+      copyAtHand: (key, purpose) => {
+        const isImport = purpose === 'import'
+        // Most keys of an import are new, and the trees show that without the disk.
+        if (isImport && trees.isSureToLack(key)) return NO_COPY
+        const copy = init.loadAtOnce?.(key, purpose !== 'request')
+        if (copy === undefined || (!isImport && isEmptyRecord(copy.record))) return undefined
         return this.#background.trusts(key, copy, now()) ? copy : undefined
       },
       // Watchers listen only to the homes. A notice makes them read the object, which finds it at
@@ -271,6 +279,11 @@ export class Replication {
       )
     }
     this.#sharedReads = new SharedReads(emit)
+    this.#importParts = {
+      ...requestParts,
+      probeHere: (keys, done) => this.#background.serving.probe(keys, done)
+    }
+    this.#batched = new BatchedWrites(requestParts)
     this.#reads = new Reads({
       ...requestParts,
       isAlone: init.isAlone ?? (() => true),
@@ -294,6 +307,7 @@ export class Replication {
     })
     this.#writes = new Writes({
       ...requestParts,
+      batched: this.#batched,
       stored: (key, record) => this.#extraCopies.stored(key, record)
     })
     this.#withDeadlines = [rpcs, this.#reads, this.#writes, this.#background, this.#watchedKeys]
@@ -352,6 +366,27 @@ export class Replication {
   write(turn: number, commit: Commit, now: Millis): void {
     this.#now = now
     this.#writes.write(turn, commit, now + this.#options.requestTimeoutMs)
+  }
+
+  /** Whether the peer may be sent messages about many keys of an import. */
+  takesBatches(node: NodeId): boolean {
+    return takesBatches(this.#importParts, node)
+  }
+
+  /** Finds those of an import's keys that no node has a record of. */
+  findFree<Item extends LocatedKey>(
+    items: readonly Item[],
+    now: Millis,
+    done: (free: readonly Item[]) => void
+  ): void {
+    this.#now = now
+    findFreeKeys(this.#importParts, items, done)
+  }
+
+  /** Sends the copies that the writes of imports have gathered. */
+  flush(now: Millis): void {
+    this.#now = now
+    this.#batched.flush()
   }
 
   /** Serves the gets and puts of owned keys. */

@@ -215,5 +215,5 @@ it('collect: a list that is out of order is not paged by, and its node is named'
   collect({ self: 'A', listings } as BackgroundParts, { nodes: [], ns: [3] }, (page) =>
     pages.push(page)
   )
-  assert.deepEqual(pages, [{ objects: [], unread: [], silent: ['A'], ns: [] }])
+  assert.deepEqual(pages, [{ objects: [], unread: [], own: 0, silent: ['A'], ns: [] }])
 })

@@ -3,6 +3,8 @@
 export { BackgroundEvents } from './background-events.ts'
 export { Calls } from './calls.ts'
 export { ADMISSION_COUNTS, REPEAT_COUNTS, REPLY_COUNTS, WATCHER_COUNTS } from './counts.ts'
+export { BatchCoordinator } from './import/batch-coordinator.ts'
+export { BatchOrigin, isImport } from './import/batch-origin.ts'
 export { DHT_DEFAULTS, type DhtOptions, type Placement } from './options.ts'
 export type { Parts } from './parts.ts'
 export { Coordinator } from './request/coordinator.ts'

@@ -13,7 +13,7 @@ import { captured } from './captured.ts'
 import { startProxy } from './proxy.ts'
 
 /** Three batches. */
-const KEYS = Array.from({ length: 260 }, (_, at) => `key${at}`)
+const KEYS = Array.from({ length: 1_030 }, (_, at) => `key${at}`)
 const LINES = KEYS.map((key) => ({ key, value: key }))
 
 async function cluster(t: TestContext) {
@@ -72,14 +72,14 @@ test('a bad last line changes nothing, a node may stop in the middle of a batch,
   const { all, origin, halley, write } = await cluster(t)
   await origin.set('key7', 'former')
   const refused = await halley('import', write([...LINES, { key: 'bad', value: 1, n: 99 }]))
-  assert.match(refused.err, /line 261 .*nothing was changed/)
+  assert.match(refused.err, /line 1031 .*nothing was changed/)
   assert.deepEqual(await contents(origin), { key7: 'former' })
 
   const failing = all[4]!
   let stopped: Promise<void> | undefined
   let stored = 0
   failing.rewrite = (message) => {
-    if (message.type === 'stored' && ++stored === 20)
+    if (message.type === 'flags' && ++stored === 3)
       queueMicrotask(() => (stopped = failing.node.stop()))
     return message
   }
@@ -107,12 +107,12 @@ test('an import that misses its quorum fails, and resumes after the last object 
   const failure = { code: 'STORAGE_FAILED', message: 'the disk is broken' } as const
   for (const one of all)
     one.rewrite = (message) =>
-      message.type === 'stored' && requests > 1
+      (message.type === 'stored' || message.type === 'flags') && requests > 1
         ? { type: 'failed', id: message.id, failure }
         : message
   const { after, imported } = JSON.parse((await halley('import', file)).err).error
   const done = KEYS.slice(0, imported)
-  assert.ok(imported > 0 && imported <= 128)
+  assert.ok(imported > 0 && imported <= 512)
   assert.equal(after, done.at(-1))
   assert.deepEqual(await belowQuorum(nodes, done), [])
 

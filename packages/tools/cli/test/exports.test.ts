@@ -178,7 +178,7 @@ test('one bad object does not spoil its batch', async (t) => {
   for (const body of [
     { objects: [1] },
     { objects, key: 'a' },
-    { objects: Array(129).fill(objects[0]) }
+    { objects: Array(513).fill(objects[0]) }
   ])
     assert.equal((await post(body)).status, 400)
   assert.deepEqual(

@@ -120,6 +120,62 @@ test('an export fetches what the pages skipped, and fails if that was there befo
   assert.match((await run('import', `${file}.new`, 'id')).err, /may lack objects/)
 })
 
+test('an export lists the keys only if the pages have not covered all records', async (t) => {
+  const { node, proxy, run, file } = await served(t)
+  const hasListed = () => proxy.seen.splice(0).some((line) => line.includes('/v1/keys'))
+  await node.set('gone', 1)
+  await node.delete('gone')
+  assert.equal((await run('export', file)).code, 0)
+  await assertWhole(file)
+  assert.equal(hasListed(), false)
+
+  const pageOf = node.export.bind(node)
+  node.export = async (next) => {
+    if (next !== undefined) for (const at of [1, 2, 3]) await node.set(`later ${at}`, at)
+    return pageOf(next)
+  }
+  assert.equal((await run('export', file)).code, 0)
+  assert.equal(hasListed(), true)
+})
+
+test('the check of an import sends the node only the lines that it might refuse', async (t) => {
+  const { node, run, stored, file } = await served(t, false)
+  const importWith = async (line: string) => {
+    await writeFile(file, [...LINES, line].join('\n'))
+    return run('import', file, '--if-absent')
+  }
+  for (const line of [
+    '{"key": "k"}',
+    '{"key": "k", "value": "\\ud800"}',
+    '{"key": "k", "value": {"$bytes": "?"}}',
+    '{"key": "k", "value": 1, "owner": 7}',
+    `{"key": "k", "value": 1, "owner": "${'x'.repeat(500)}"}`,
+    '{"key": "k", "value": 1, "n": 99}',
+    JSON.stringify({ key: 'k', value: 'x'.repeat(2_000_000) })
+  ])
+    assert.match((await importWith(line)).err, /\(k\).*nothing was changed/, line.slice(0, 80))
+  assert.deepEqual(await stored(), [])
+
+  const checked = t.mock.method(node, 'import')
+  assert.equal((await importWith('{"key": "no-class/k", "value": {"a": [1]}}')).code, 0)
+  assert.equal(checked.mock.calls.filter((call) => call.arguments[2]?.dryRun).length, 128)
+})
+
+test('an import makes its batches smaller for a node that refuses large ones', async (t) => {
+  const { proxy, run, file } = await served(t, false)
+  const lines = Array.from({ length: 800 }, (_, at) => JSON.stringify({ key: `k${at}`, value: at }))
+  await writeFile(file, lines.join('\n'))
+  const large: number[] = []
+  proxy.handle = (path, response, pass) => {
+    const bytes = Number(response.req.headers['content-length'])
+    if (path !== '/v1/import' || bytes < 128 * 32) return pass()
+    large.push(bytes)
+    response.writeHead(400).end()
+  }
+  assert.match((await run('import', file)).out, /imported 800 objects/)
+  assert.ok(large.length <= 1)
+})
+
 test('a failed export keeps the former file, and is resumed where it was', async (t) => {
   const { proxy, run, file, folder } = await served(t)
   await writeFile(file, 'former')
@@ -137,7 +193,10 @@ test('a failed export keeps the former file, and is resumed where it was', async
 
 test('an export never publishes the draft of another export to the same file', async (t) => {
   for (const more of [[], ['--resume']]) {
-    const { proxy, run, file } = await served(t)
+    const { node, proxy, run, file } = await served(t)
+    const pageOf = node.export.bind(node)
+    // Without the total, each export ends with its check.
+    node.export = (next) => pageOf(next).then(({ total: _, ...page }) => page)
     await writeFile(file, 'former')
     // The second export fetches all pages and fails in its check, while the first one waits for its
     // second page.
@@ -166,13 +225,15 @@ test('an export to a folder is refused before it begins', async (t) => {
 
 test('a failed import says where to resume', async (t) => {
   const { proxy, run, file, stored } = await served(t, false)
-  await writeFile(file, LINES.join('\n'))
-  refuse(proxy, () => proxy.seen.filter((request) => !request.includes('dryRun')).length > 2)
+  // More than one batch.
+  const keys = [...KEYS, ...Array.from({ length: 300 }, (_, at) => `supplier-${at}`)].sort()
+  await writeFile(file, keys.map((key) => JSON.stringify({ key, value: 1 })).join('\n'))
+  refuse(proxy, () => proxy.seen.filter((request) => request === 'POST /v1/import').length > 1)
   const { after } = JSON.parse((await run('import', file, '--json', '--no-save')).err).error
   refuse(proxy, () => false)
   const resumed = JSON.parse((await run('import', file, `--after=${after}`, '--json')).out)
-  assert.equal(resumed.imported, KEYS.length - KEYS.indexOf(after) - 1)
-  assert.deepEqual(await stored(), KEYS)
+  assert.equal(resumed.imported, keys.length - keys.indexOf(after) - 1)
+  assert.deepEqual(await stored(), keys)
   assert.match(
     (await run('import', file, '--after', 'nowhere')).err,
     /to resume after; nothing was changed \(KEY_ABSENT/

@@ -22,8 +22,8 @@ export const OLDEST_PEER: PeerVersion = { version: '0.9.0', forms: 41 }
 /** The protocol level of this release. */
 export const OWN_LEVEL: number = 42
 
-/** The level from which a peer answers the message `read-many`. */
-export const READ_MANY_LEVEL = 42
+/** The level from which a peer answers `read-many` and the other messages about many keys. */
+export const BATCHES_LEVEL = 42
 
 const UNANNOUNCED: PeerVersion = { version: 'of an unknown version', forms: 0 }
 

@@ -5,6 +5,7 @@
 import type { Millis } from '@halley/basics'
 import type { Key } from '../record/key.ts'
 import type { Region } from '../record/positions.ts'
+import type { Quorum } from '../record/quorum.ts'
 import type { CausalHistory, ObjectRecord } from '../record/record.ts'
 import type { Dot, VersionVector } from '../record/version.ts'
 import type { Failure } from '../requests/failure.ts'
@@ -27,6 +28,20 @@ export interface CopySummary {
   readonly versions: number
   /** When the next one of them expires. */
   readonly expiresAt?: Millis
+}
+
+/**
+ * The id of the version that an import has stored, or its failure. With neither, nothing was
+ * written, and the import has to be made by a `request`.
+ */
+export interface ImportResult {
+  readonly dot?: Dot | undefined
+  readonly failure?: Failure | undefined
+}
+
+interface KeyedRecord {
+  readonly key: Key
+  readonly record: ObjectRecord
 }
 
 export type Message = { readonly id: MessageId } & MessageContent
@@ -219,6 +234,26 @@ type MessageContent =
    * The copies of the first keys, with their sources. An empty record says nothing about its key.
    */
   | { readonly type: 'records'; readonly records: readonly ObjectRecord[] }
+  /**
+   * Asks the coordinator to import plain values under those of the keys that are free. It asks for
+   * permission by `confirm`. Answered by `imported`. `quorum` is that of the sender.
+   */
+  | {
+      readonly type: 'import-many'
+      readonly quorum: Quorum
+      readonly copies: readonly KeyedRecord[]
+    }
+  /** The results for the first keys. */
+  | { readonly type: 'imported'; readonly results: readonly ImportResult[] }
+  /** Asks which keys a node has no copy of. Answered like `write-many`. */
+  | { readonly type: 'probe-many'; readonly keys: readonly Key[] }
+  /** Many `write`s. Answered by `flags`, or by `failed` unless the sender may export. */
+  | {
+      readonly type: 'write-many'
+      readonly copies: readonly (KeyedRecord & { readonly hint?: NodeId })[]
+    }
+  /** For each key: whether the node confirms that it has no copy, or has stored the copy. */
+  | { readonly type: 'flags'; readonly flags: readonly boolean[] }
   /** Asks which versions of the key a node has durably. Answered by `known`. */
   | { readonly type: 'versions'; readonly n: number; readonly key: Key }
   /**

@@ -90,6 +90,8 @@ export interface Commit {
    * edits supersede it.
    */
   readonly firstDot?: Dot
+  /** The write is one of many, whose copies travel in batches. */
+  readonly isBulk?: true
   /** When the event read the object, by the wall clock. New versions have this date. */
   readonly at: Millis
   readonly quorum: Quorum

@@ -36,6 +36,16 @@ const UNKNOWN_BYTES = 4_096
 const END = 0
 const scratch = new Writer()
 
+// Inside the loop over all fields, the closure would cost an allocation even for absent ones.
+function writeField(
+  to: Writer,
+  { tag, isRequired, codec }: Field<unknown>,
+  content: unknown
+): void {
+  to.varint(2 * tag + (isRequired ? 1 : 0))
+  to.withLength(() => codec.write(to, content))
+}
+
 export class TaggedFields<T extends Extensible> {
   readonly #fields: readonly (Field<unknown> & { readonly name: keyof T & string })[]
 
@@ -50,10 +60,9 @@ export class TaggedFields<T extends Extensible> {
   }
 
   write(to: Writer, value: T): void {
-    for (const { name, tag, isRequired, codec } of this.#fields) {
-      if (value[name] === undefined) continue
-      to.varint(2 * tag + (isRequired ? 1 : 0))
-      to.withLength(() => codec.write(to, value[name]))
+    for (const field of this.#fields) {
+      const content = value[field.name]
+      if (content !== undefined) writeField(to, field, content)
     }
     if (value.unknownFields !== undefined) to.raw(Buffer.from(value.unknownFields, 'hex'))
     to.byte(END)

@@ -55,7 +55,12 @@ const TYPES = {
   ended: 41,
   history: 42,
   'read-many': 43,
-  records: 44
+  records: 44,
+  'import-many': 45,
+  imported: 46,
+  'probe-many': 47,
+  'write-many': 48,
+  flags: 49
 } as const satisfies Record<Message['type'], number>
 
 /** A `record` has no byte for flags, so one with `full` or `early` has a number of its own. */

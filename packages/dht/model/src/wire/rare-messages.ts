@@ -39,8 +39,9 @@ import {
   whole
 } from './codecs.ts'
 import { MEMBER, PARTITIONS } from './members.ts'
-import { DOTS, KEY, readCoordinate, VECTOR, writeCoordinate } from './parts.ts'
+import { DOT, DOTS, KEY, NODE, QUORUM, readCoordinate, VECTOR, writeCoordinate } from './parts.ts'
 import { readRecord, writeRecord } from './record.ts'
+import { readFailure, writeFailure } from './response.ts'
 
 /** The codec of what a message has after its type and its id. */
 type Fields<Type extends Message['type']> = Codec<Omit<Message & { type: Type }, 'type' | 'id'>>
@@ -49,6 +50,7 @@ const N = whole(1, REPLICAS)
 const REGIONS = list(checked(whole(), isRegion, 'a number is not a region'), COMPARED_REGIONS)
 const KEYS = list(KEY, LISTED_KEYS)
 const MEMBERS = list(MEMBER, GOSSIP_MEMBERS)
+const FAILURE = { write: writeFailure, read: readFailure }
 const COORDINATE = { write: writeCoordinate, read: readCoordinate }
 const RECORD: Codec<ObjectRecord> = { write: writeRecord, read: (from) => readRecord(from, true) }
 const WHOLE_RECORD: Codec<ObjectRecord> = {
@@ -159,6 +161,18 @@ export const RARE_MESSAGES = {
   listing: LISTING,
   'read-many': struct({ keys: KEYS }),
   records: struct({ records: list(WHOLE_RECORD, LISTED_KEYS) }),
+  'import-many': struct({
+    quorum: QUORUM,
+    copies: list(struct({ key: KEY, record: WHOLE_RECORD }), LISTED_KEYS)
+  }),
+  imported: struct({
+    results: list(flagged({ dot: optional(DOT), failure: optional(FAILURE) }), LISTED_KEYS)
+  }),
+  'probe-many': struct({ keys: KEYS }),
+  'write-many': struct({
+    copies: list(flagged({ key: KEY, hint: optional(NODE), record: WHOLE_RECORD }), LISTED_KEYS)
+  }) as Fields<'write-many'>,
+  flags: struct({ flags: list(BOOLEAN, LISTED_KEYS) }),
   versions: struct({ n: N, key: KEY }),
   known: struct({ home: BOOLEAN, since: whole(), context: VECTOR, dots: DOTS }),
   end: END,

@@ -15,12 +15,16 @@
 // An export made after a partition may have more versions than a put may leave, so only the limits
 // of a record apply.
 
+import type { Millis, Mutable } from '@halley/basics'
 import {
+  type Content,
   type Edit,
   EMPTY_VECTOR,
   type Failure,
   hasCrdtFields,
   isOrdered,
+  isOwned,
+  type Key,
   mayExport,
   type NodeId,
   type ObjectRecord,
@@ -69,9 +73,9 @@ export function restoreStep(facts: EventFacts<PutRequest>, { siblings }: ObjectR
   const born = newIncarnation(facts)
   const versions =
     siblings.length === 1 ? siblings.map((version) => asNewWrite(facts, version)) : siblings
-  const edits: Edit[] = versions.map(({ dot: _, ...content }, at) => ({
+  const edits: Edit[] = versions.map((version, at) => ({
     supersedes: at === 0 ? replaced : [],
-    content: { ...content, owner: content.owner ?? caller.id, born, writtenAt: now }
+    content: importedContent(version, caller.id, born, now)
   }))
   return {
     do: 'commit',
@@ -83,6 +87,28 @@ export function restoreStep(facts: EventFacts<PutRequest>, { siblings }: ObjectR
       : {}),
     answer: (after, dots) => ({ context: contextAfter(EMPTY_VECTOR, after, dots), dots })
   }
+}
+
+/** @param importer the node that becomes the owner, unless the version has one */
+export function importedContent(
+  { dot: _, ...content }: Sibling,
+  importer: NodeId,
+  born: string,
+  now: Millis
+): Mutable<Content> {
+  return Object.assign(content, { owner: content.owner ?? importer, born, writtenAt: now })
+}
+
+/** A larger value gains little from a batch. */
+const BATCHED_VALUE_BYTES = 16 * 1024
+
+/** Whether a batch may import the record: one small value, with nothing to decide. */
+export function isPlainImport(key: Key, { siblings }: ObjectRecord): boolean {
+  const [version] = siblings
+  if (version === undefined || siblings.length > 1 || isOwned(key)) return false
+  const { kind, state, code, timers, quorum, ownership } = version
+  const isPlain = kind === 'value' && (code ?? timers ?? quorum ?? ownership) === undefined
+  return isPlain && state.length <= BATCHED_VALUE_BYTES
 }
 
 /** The only version of an imported object, as if a client had just written its state. */

@@ -158,7 +158,8 @@ export class Commits {
 
   #failWriter(turn: Turn, cause: Failure, mayBeVisible: boolean): void {
     turn.batch?.discard()
-    const failure = mayBeVisible ? uncertainWrite(turn, cause) : cause
+    const uncertain = turn.permitted === true ? uncertainWrite : withUnknownOutcome
+    const failure = mayBeVisible ? uncertain(cause) : cause
     this.#parts.end(turn, { ok: false, failure }, true)
   }
 
@@ -203,10 +204,11 @@ function commitOf(turn: Turn, step: CommitStep, orderedRules: OrderedRules): Com
   return commit
 }
 
-/** The failure of a write that other nodes may have stored. */
-function uncertainWrite(turn: Turn, cause: Failure): Failure {
-  if (turn.permitted !== true) return withUnknownOutcome(cause)
-  // No other coordinator repeats a write that had permission, so this failure reaches the client.
+/**
+ * The failure of a write that had permission, and that other nodes may have stored. No other
+ * coordinator repeats such a write, so this failure reaches the client.
+ */
+export function uncertainWrite(cause: Failure): Failure {
   return {
     code: 'WRITE_QUORUM_UNMET',
     message: `${cause.message}. The write may still become visible where it was stored`

@@ -12,6 +12,7 @@
 import { type Cancel, type Deadline, Deadlines, earliest, type Millis } from '@halley/basics'
 import type { Commit, Dot, Failure, Key, NodeId, ObjectRecord, Quorum } from '@halley/model'
 import type { Handoff } from '../hints/handoff.ts'
+import type { BatchedWrites } from '../import/batched-writes.ts'
 import type { Parts } from '../parts.ts'
 import type { PreferenceList } from '../preference-lists.ts'
 import type { Change } from '../replica/copy.ts'
@@ -30,6 +31,7 @@ export interface WriteParts extends Parts {
 }
 
 export interface WritesInit extends WriteParts {
+  readonly batched: BatchedWrites
   /** A new version is durable in this node's own copy. */
   readonly stored: (key: Key, record: ObjectRecord) => void
 }
@@ -110,7 +112,7 @@ export class Writes {
   /** Begins the write with this node's own copy, which gives the new versions their dots. */
   #storeHere(turn: number, commit: Commit, until: Millis, list: PreferenceList): void {
     const { handoff, replica, counts, emit } = this.#init
-    const { key, base, edits, firstDot, local, quorum, visitor } = commit
+    const { key, base, edits, firstDot, local, quorum, visitor, isBulk } = commit
     const unmet = edits.length === 0 ? undefined : tooFewNodes(list, quorum)
     if (unmet !== undefined) counts.add('writeQuorumsUnmet')
     if (unmet !== undefined || this.#wasPausedTooLong(commit)) {
@@ -120,7 +122,7 @@ export class Writes {
     const quorumWrite = quorumWriteOf(this.#init, key, list, quorum)
     const hint = edits.length === 0 ? undefined : quorumWrite.ownHint
     if (hint !== undefined) counts.add('standIns')
-    const change: Change = { record: base, edits, firstDot, visitor, local, hint }
+    const change: Change = { record: base, edits, firstDot, visitor, local, hint, isBulk }
     // The other nodes get their copies as soon as the versions have dots (`made`). The replica may
     // skip that call, and then they get them at `stored`.
     let write: Write | undefined
@@ -216,15 +218,16 @@ export class Writes {
   }
 
   #send(write: Write, recipients: readonly Recipient[]): void {
-    const { remote, counts, now } = this.#init
+    const { counts, now } = this.#init
     const { commit, record, until, quorumWrite } = write
+    const remote = commit.isBulk ? this.#init.batched : this.#init.remote
     for (const { node, ...hint } of recipients) {
       if (hint.hint !== undefined) counts.add('standIns')
       const since = now()
       remote.write(node, { key: commit.key, record, ...hint }, until, {
         isWaiting: () => !write.isRefused && quorumWrite.stillNeeds(node),
         stored: () => {
-          this.#hedging.answered(now() - since)
+          if (!commit.isBulk) this.#hedging.answered(now() - since)
           write.durable++
           quorumWrite.stored(node)
           this.#advance(write)

@@ -86,6 +86,10 @@ export function collect(
     }
   }
 
+  function isOwn({ holders }: FoundKey): boolean {
+    return holders.some((group) => group.nodes.includes(init.self))
+  }
+
   function readPage(): void {
     const pageEnds = pages.flatMap(({ page }) => page.more ?? []).sort(byPosition)
     const keys = findKeys(pages, pageEnds[0])
@@ -96,6 +100,7 @@ export function collect(
         objects,
         unread,
         silent: [...silent],
+        own: keys.slice(0, read).filter(isOwn).length,
         ns: wanted.ns.filter((n) =>
           pages.some((found) => found.n === n && found.page.keys.length > 0)
         ),

@@ -4,7 +4,7 @@
 // A batch is only a shortcut. It has an empty record for each copy that it does not deliver,
 // whatever the reason. The caller then reads that copy alone, and learns the reason.
 
-import { READ_MANY_LEVEL } from '@halley/membership'
+import { BATCHES_LEVEL } from '@halley/membership'
 import { EMPTY_RECORD, type Key, type NodeId, type ObjectRecord, siblingBytes } from '@halley/model'
 import type { Parts } from '../parts.ts'
 import type { Reader } from './copy.ts'
@@ -22,7 +22,7 @@ type OnRecords = (records: readonly ObjectRecord[]) => void
 export function readBatch(parts: Parts, node: NodeId, keys: readonly Key[], done: OnRecords): void {
   const { self, replica, rpcs, rpcDeadline, levelOf } = parts
   if (node === self) return readOwnBatch(replica, keys, done)
-  if (levelOf(node) < READ_MANY_LEVEL) return done([])
+  if (levelOf(node) < BATCHES_LEVEL) return done([])
   rpcs.query(
     node,
     rpcDeadline(),
@@ -57,7 +57,7 @@ export function readOwnBatch(
         onCopy: ({ record }) => finish(at, record),
         refused: () => finish(at, EMPTY_RECORD)
       }
-      replica.readForRequest(keys[at] as Key, reader, true)
+      replica.readForRequest(keys[at] as Key, reader, 'export')
     }
     isAdvancing = false
     if (pending === 0) done(records)

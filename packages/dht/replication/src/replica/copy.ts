@@ -6,6 +6,7 @@ import type { Millis } from '@halley/basics'
 import {
   type Dot,
   type Edit,
+  EMPTY_RECORD,
   type EncodedValue,
   type Failure,
   type IndexMark,
@@ -31,6 +32,11 @@ export interface Copy {
    */
   readonly held?: readonly OwnerBytes[] | undefined
 }
+
+/** Why a copy is loaded. The bulk work of exports and imports will not need it again soon. */
+export type Purpose = 'request' | 'export' | 'import'
+
+export const NO_COPY: Copy = { record: EMPTY_RECORD, local: null }
 
 /** What the index says of the copy. */
 export interface CopyMark {
@@ -70,6 +76,8 @@ export interface Change {
    * Adds a hint: the copy is kept for this unreachable replica, until hinted handoff delivers it.
    */
   readonly hint?: NodeId | undefined
+  /** The write is one of the many of an import, which load their copies without an effect each. */
+  readonly isBulk?: boolean | undefined
   /** Drops the hint for this replica, which has the copy now. */
   readonly unhint?: NodeId
   /**

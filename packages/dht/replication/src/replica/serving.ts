@@ -27,11 +27,12 @@ import type { BackgroundParts } from '../parts.ts'
 import { FETCHING, type Inbound } from '../repair/inbound.ts'
 import { HOMES_MISSING, homesMissing, type MissingHomes } from '../repair/missing-homes.ts'
 import { bytesOf } from '../repair/queries.ts'
+import type { SentCopy } from '../rpc.ts'
 import { BackgroundQueue } from '../throttle.ts'
 import { readOwnBatch } from './batch-reads.ts'
 import type { Change, Copy, Reader } from './copy.ts'
 import { packSums, partsOf, type Sum, sameSum, unpackSums } from './hash-tree.ts'
-import type { Roles } from './roles.ts'
+import type { Decided, Roles } from './roles.ts'
 import type { Senders } from './senders.ts'
 
 export interface ServingInit extends BackgroundParts {
@@ -95,6 +96,10 @@ export class Serving {
       case 'read-many':
         this.#readMany(from, message)
         return true
+      case 'probe-many':
+      case 'write-many':
+        this.#serveBatch(from, message)
+        return true
       case 'lease':
         this.#lease(from, message)
         return true
@@ -114,7 +119,7 @@ export class Serving {
       case 'read':
         return this.#read(from, message)
       case 'write':
-        return this.#admit(from, message)
+        return this.#writeOne(from, message)
       case 'compare':
         return this.#compare(from, message)
       case 'list':
@@ -168,6 +173,31 @@ export class Serving {
     readOwnBatch(replica, keys, (records) => this.#answer(from, { type: 'records', id, records }))
   }
 
+  /** Answered by `flags`, or `failed`. */
+  #serveBatch(from: NodeId, message: Rpc<'probe-many' | 'write-many'>): void {
+    const { id } = message
+    const failure = this.#init.roles.whyNotAll(from)
+    if (failure !== undefined) return this.#answer(from, { type: 'failed', id, failure })
+    const answer: OnFlags = (flags) => this.#answer(from, { type: 'flags', id, flags })
+    if (message.type === 'probe-many') return this.probe(message.keys, answer)
+    this.#init.requestBegan()
+    gatherFlags(message.copies, answer, (copy, done) =>
+      this.#admit(from, copy, (refusal) => done(refusal === undefined), true)
+    )
+  }
+
+  /** For each key: whether the answer to a `read` would be an empty record, without any doubt. */
+  probe(keys: readonly Key[], answer: OnFlags): void {
+    const { replica, requestBegan } = this.#init
+    requestBegan()
+    if (replica.isFull) return answer([])
+    gatherFlags(keys, answer, (key, done) => {
+      const onCopy = ({ record }: Copy): void =>
+        done(isEmptyRecord(record) && this.#whyUnconfirmed(key) === undefined)
+      replica.readForRequest(key, { onCopy, refused: () => done(false) }, 'import')
+    })
+  }
+
   /**
    * Whether the other homes probably have the record too. A reader that misses a recent write would
    * otherwise have to ask again for its value.
@@ -190,34 +220,46 @@ export class Serving {
     return missing && homesMissing(missing, wall())
   }
 
-  #admit(from: NodeId, message: Rpc<'write'>): void {
+  /** Answered by `stored`, or `failed`. */
+  #writeOne(from: NodeId, message: Rpc<'write'>): void {
+    const { id } = message
+    this.#admit(from, message, (failure) =>
+      this.#answer(from, failure ? { type: 'failed', id, failure } : { type: 'stored', id })
+    )
+  }
+
+  /** Calls `done` once the copy and its hint are durable, or with the refusal. */
+  #admit(
+    from: NodeId,
+    copy: SentCopy & { background?: true },
+    done: Decided,
+    isBulk = false
+  ): void {
     const { roles, senders } = this.#init
-    const { id, key, record, background } = message
-    const refuse = (failure: Failure): void => this.#answer(from, { type: 'failed', id, failure })
-    roles.mayStore(message, (notHeldHere) => {
-      if (notHeldHere !== undefined) return refuse(notHeldHere)
+    const { key, record, background } = copy
+    roles.mayStore(copy, (notHeldHere) => {
+      if (notHeldHere !== undefined) return done(notHeldHere)
       senders.admit({ from, key, record, background }, (refusal) =>
-        refusal === undefined ? this.#write(from, message) : refuse(refusal)
+        refusal === undefined ? this.#write(from, copy, done, isBulk) : done(refusal)
       )
     })
   }
 
-  /** Answered by `stored` once the copy and its hint are durable, or `failed`. */
-  #write(from: NodeId, { id, key, record, hint }: Rpc<'write'>): void {
+  #write(from: NodeId, { key, record, hint }: SentCopy, done: Decided, isBulk: boolean): void {
     const { self, handoff, leases, replica } = this.#init
     // A hint for this node itself means that the copy has reached its home.
     const keptFor = hint === self ? undefined : hint
     const refusal = keptFor === undefined ? undefined : handoff.refusal(keptFor, key)
     const failure = this.#init.isClosed() ? CLOSED : refusal
-    if (failure !== undefined) return this.#answer(from, { type: 'failed', id, failure })
-    const change: Change = { record, from, hint: keptFor }
+    if (failure !== undefined) return done(failure)
+    const change: Change = { record, from, hint: keptFor, isBulk }
     replica.write(key, change, {
       stored: (merged) => {
-        this.#answer(from, { type: 'stored', id })
+        done()
         leases.stored(key, merged, from, record)
         if (keptFor !== undefined) handoff.keep(keptFor, key)
       },
-      refused: (failure) => this.#answer(from, { type: 'failed', id, failure })
+      refused: done
     })
   }
 
@@ -300,6 +342,25 @@ export class Serving {
       isEmptyRecord(record) && !inbound.expect(key) ? refused(FETCHING) : answerWith(record)
     replica.read(key, { onCopy, refused }, true)
   }
+}
+
+type OnFlags = (flags: readonly boolean[]) => void
+
+/** Calls `answer` when `decide` has given each item its flag. */
+function gatherFlags<Item>(
+  items: readonly Item[],
+  answer: OnFlags,
+  decide: (item: Item, done: (flag: boolean) => void) => void
+): void {
+  const flags = items.map(() => false)
+  let pending = items.length
+  if (pending === 0) return answer(flags)
+  items.forEach((item, at) => {
+    decide(item, (flag) => {
+      flags[at] = flag
+      if (--pending === 0) answer(flags)
+    })
+  })
 }
 
 const CLOSED: Failure = { code: 'STOPPING', message: 'this node is leaving, or is a visitor' }

@@ -97,6 +97,7 @@ export class Trees {
    * meanwhile.
    */
   #scan: { last?: IndexRow; readonly written: Set<Key> } | undefined = { written: new Set() }
+  #isWhole = false
 
   constructor(storage: StoredBytes) {
     this.storage = storage
@@ -128,8 +129,17 @@ export class Trees {
     return false
   }
 
-  /** The next entries of the scan, in the order of the index. `last`: there are no more. */
-  restore(entries: readonly IndexEntry[], last: boolean): void {
+  /** Like `!mayHold`, but false if damage to the index may hide a copy. */
+  isSureToLack(key: Key): boolean {
+    return this.#isWhole && !this.mayHold(key)
+  }
+
+  /**
+   * The next entries of the scan, in the order of the index. `last`: there are no more.
+   * @param isWhole the scan has missed no copy
+   */
+  restore(entries: readonly IndexEntry[], last: boolean, isWhole = false): void {
+    this.#isWhole = isWhole
     if (this.#scan === undefined) return
     for (const entry of entries) {
       if (!this.#scan.written.has(entry.key)) this.#count(entry)

@@ -2,7 +2,8 @@
 // same time. Each node has a lock for each key, and can lend it to a peer. One node holds a lock at
 // a time, for any number of its turns (executions of events).
 //
-//   - A coordinator holds its own lock during every turn that may write.
+//   - A coordinator holds its own lock during every turn that may write. A batch of imports does
+//     not pass the object's gate, so it shares its locks with no turn.
 //   - If the request has conditions, or another node has refused it, the coordinator first borrows
 //     the lock of the first node of the key's list that is up. So that node still orders these
 //     requests, although it does not serve them.
@@ -50,6 +51,8 @@ interface Claim {
   readonly node: NodeId
   readonly id: number
   readonly granted: () => void
+  /** While it is granted, the other claims of its node wait too. */
+  readonly isExclusive?: true
   /** Present for a stranger: how long it may still keep others waiting (see WAITING). */
   readonly allowance?: TokenBucket | undefined
 }
@@ -58,6 +61,7 @@ interface Lock {
   readonly key: Key
   holder: NodeId
   allowance?: Claim['allowance']
+  isExclusive?: Claim['isExclusive']
   /** The ids of the holder's claims. */
   ids: Set<number>
   /** The end of the holder's lease. After it, the lock passes to the next claim. */
@@ -142,6 +146,14 @@ export class Locks {
         decider === undefined || need === 'refused' ? takeOwn() : done(decider)
       )
     })
+  }
+
+  /** Takes this node's lock for one turn alone. Returns false if the lock is in use. */
+  acquireAlone(turn: number, key: Key): boolean {
+    if (this.#locks.has(key)) return false
+    this.#turns.set(turn, { key, need: undefined })
+    this.#claim(key, { node: this.#init.self, id: turn, granted: () => {}, isExclusive: true })
+    return true
   }
 
   /** The turn is about to write. Returns false if it has lost its lock. */
@@ -279,7 +291,8 @@ export class Locks {
       }
       this.#locks.set(key, lock)
     }
-    if (lock.holder === claim.node && lock.waiting.length === 0) return this.#grant(lock, [claim])
+    const mayShare = lock.holder === claim.node && !lock.isExclusive && lock.waiting.length === 0
+    if (mayShare) return this.#grant(lock, [claim])
     lock.waiting.push(claim)
     this.#watch(lock)
   }
@@ -287,6 +300,7 @@ export class Locks {
   #grant(lock: Lock, claims: readonly Claim[]): void {
     lock.until = this.#leaseEnd
     lock.allowance = claims[0]?.allowance
+    lock.isExclusive = claims[0]?.isExclusive
     for (const { id } of claims) lock.ids.add(id)
     this.#watch(lock)
     for (const { granted } of claims) granted()

@@ -59,6 +59,8 @@ const EXPORT: RouteDescription = {
     objects: 'a list. Each item has `key`, and the properties that `POST /v1/import` takes',
     unread: 'keys that are missing, because a copy could not be read',
     silent: 'nodes that did not answer, so that objects may be missing',
+    total:
+      'on the last page of always-writable objects: their number, if the pages have covered all copies of this node',
     ordered: '`true` if the keys on this page are those of ordered objects',
     sends:
       'on the last pages: the messages and webhooks that wait or have failed, for `POST /v1/sends`',
@@ -69,11 +71,8 @@ const EXPORT: RouteDescription = {
   errors: ['KEY_INVALID', 'NO_REPLICA', 'NO_MAJORITY']
 }
 
-/**
- * The limit on objects in one import request. A node that has just started admits more requests
- * than this at a time.
- */
-const BATCH_OBJECTS = 128
+/** The limit on objects in one import request. They are checked without a break. */
+const BATCH_OBJECTS = 512
 
 const IMPORT: RouteDescription = {
   does: 'Stores an object from an export in place of the current one. No handler runs. A value without an `owner` under the key of an instance [becomes that instance](../build/modelling.md#importing-values).',

@@ -143,7 +143,7 @@ export function runningNode(parts: Parts): HalleyNode & CopyChecksums & CopyStre
 }
 
 async function exportAll(
-  { node, network, requests }: Parts,
+  { node, network, requests, storage }: Parts,
   next: string | undefined
 ): Promise<ExportPage> {
   if (next === undefined) await discoverAllNodes(network)
@@ -153,7 +153,7 @@ async function exportAll(
   const query = pageQuery(next, [...new Set([...homes, ...members])])
   const collect = () => requests.collect(query)
   const page = await (next === undefined ? collect() : collectPatiently(collect))
-  return exportPage(page, next, wallMs(), query.nodes.length)
+  return exportPage(page, next, wallMs(), query.nodes.length, () => storage.count('record'))
 }
 
 async function compact({ storage, health }: Parts): Promise<Compacted> {

@@ -13,7 +13,7 @@
 //               ──locate──► membership (if there is a ring) ──moved──► replication
 //
 // Requests for ordered objects leave the intake for ordered.ts instead of the origin, and those for
-// owned keys for replication/owned.
+// owned keys for replication/owned. Imports first wait for others, to share a batch (#batchOrigin).
 //
 //   turn                one execution of an event in the objects core. Its number routes the
 //                       answers to its effects
@@ -80,10 +80,13 @@ import {
 import {
   answerPermission,
   BackgroundEvents,
+  BatchCoordinator,
+  BatchOrigin,
   Calls,
   Coordinator,
   digestOfLimits,
   Intake,
+  isImport,
   KeyTraits,
   NO_SOURCES,
   Origin,
@@ -205,6 +208,8 @@ export class Node {
   readonly #intake: Intake
   readonly #origin: Origin
   readonly #coordinator: Coordinator
+  readonly #batchOrigin: BatchOrigin
+  readonly #batchCoordinator: BatchCoordinator
   readonly #backgroundEvents: BackgroundEvents
   readonly #proofs: Proofs
   readonly #permissionLink: PermissionLink
@@ -395,11 +400,21 @@ export class Node {
       origin: bothOrigins,
       groupOf: (key) => (isOrdered(key) ? groupOf(key, ordered.order?.groups ?? 1) : undefined),
       waits: (id) => this.#emit({ type: 'client.waits', id }),
-      answer: (id, response) => this.#emit({ type: 'client.respond', id, response })
+      answer: (id, response) => {
+        this.#batchOrigin.ended(id)
+        this.#emit({ type: 'client.respond', id, response })
+      }
     })
     this.#coordinator = new Coordinator({
       ...parts,
       answer: (id, response) => origin.answered(id, self, response)
+    })
+    this.#batchCoordinator = new BatchCoordinator({ ...parts, locks: this.#coordinator.locks })
+    this.#batchOrigin = new BatchOrigin({
+      ...parts,
+      coordinator: this.#batchCoordinator,
+      request: (id, request, caller) => this.#intake.request(id, request, caller, undefined),
+      answer: (id, response) => this.#emit({ type: 'client.respond', id, response })
     })
     this.#backgroundEvents = new BackgroundEvents(parts)
     this.#calls = new Calls({
@@ -454,8 +469,8 @@ export class Node {
    *
    * @param now the monotonic clock, for timeouts
    * @param wall the wall clock, for the versions, lifetimes and timers of objects
-   * @param isFollowed another step follows at once. The messages and the write of the Raft groups
-   *   then wait for that, and carry more
+   * @param isFollowed another step follows at once. The batches of imports, and the messages and
+   *   the write of the Raft groups, then wait for that, and carry more
    */
   step(input: Input, now: Millis, wall = now, isFollowed = false): Effect[] {
     if (this.#startedAt === undefined) {
@@ -469,7 +484,7 @@ export class Node {
     this.peers.clocks.check(now, wall)
     this.#dispatch(input, now)
     if (isFollowed) this.#ordered.order?.settle()
-    else this.#ordered.order?.flush()
+    else this.#flush(now)
     const effects = this.#effects
     this.#effects = []
     // All events of this step have arrived now, so the batches are complete.
@@ -481,6 +496,12 @@ export class Node {
       if (laterInvocations !== undefined) effects[at] = { ...effect, laterInvocations }
     }
     return effects
+  }
+
+  #flush(now: Millis): void {
+    this.#batchOrigin.flush()
+    this.#replication.flush(now)
+    this.#ordered.order?.flush()
   }
 
   get hasOrder(): boolean {
@@ -632,6 +653,8 @@ export class Node {
     const replication = this.#replication
     switch (input.type) {
       case 'client.request':
+        if (isImport(input.request))
+          return this.#batchOrigin.add(input.id, input.request, input.caller)
         return this.#intake.request(input.id, input.request, input.caller, input.waitMs)
       case 'batch':
         for (const one of input.inputs) this.#dispatch(one, now)
@@ -738,6 +761,7 @@ export class Node {
         return this.#ordered.order?.wake()
       case 'time.resumed':
         this.#coordinator.permissions.resumed()
+        this.#batchCoordinator.resumed()
         this.#coordinator.repeats.resumed(now)
         this.#origin.resumed(now)
         replication.background(now).senders.wasApart()
@@ -758,6 +782,7 @@ export class Node {
     // it is asked for its members once it is connected.
     if (message.type === 'members' && !this.peers.versions.hasMet(from)) return
     if (message.type === 'request') this.#coordinator.fromPeer(from, message)
+    else if (message.type === 'import-many') this.#batchCoordinator.fromPeer(from, message)
     else if (message.type === 'confirm') answerPermission(this.#permissionLink, from, message)
     else if (message.type === 'lock' || message.type === 'unlock')
       this.#coordinator.locks.receive(from, message)
@@ -818,8 +843,10 @@ export class Node {
       case 'unread':
         return this.#objects.unread(effect.turn, effect.failure)
       case 'committed':
+        if (this.#batchCoordinator.written(effect)) return
         return this.#objects.committed(effect.turn, effect.record, effect.dots)
       case 'uncommitted':
+        if (this.#batchCoordinator.written(effect)) return
         return this.#objects.uncommitted(effect.turn, effect.failure, effect.mayBeVisible)
       case 'silent':
         return this.peers.liveness.suspect(effect.peer, this.#now)

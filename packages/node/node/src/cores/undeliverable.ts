@@ -4,7 +4,15 @@ import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
 
 const ANSWERS = new Set<Message['type']>(['response', 'record', 'records', 'same', 'history'])
-const QUESTIONS = new Set<Message['type']>(['request', 'write', 'read', 'read-many'])
+const QUESTIONS = new Set<Message['type']>([
+  'request',
+  'write',
+  'read',
+  'read-many',
+  'import-many',
+  'probe-many',
+  'write-many'
+])
 
 /**
  * Replaces a message that cannot be sent with a failure, so that nobody waits for a timeout. If the

@@ -84,5 +84,8 @@ const BULK_TYPES: ReadonlySet<Message['type']> = new Set([
   'listing',
   'sums',
   'read-many',
+  'import-many',
+  'probe-many',
+  'write-many',
   'records'
 ])

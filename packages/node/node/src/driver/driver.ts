@@ -286,8 +286,9 @@ export class Driver {
     const input: ClientInput = { type: 'client.request', id, request, caller, waitMs }
     if (isTraced) this.#feedGathered()
     // All requests for ordered objects are gathered like calls, so that they stay in order with the
-    // calls.
-    if ((request.op === 'call' || isOrdered(request.key)) && !isTraced) this.#gather(input)
+    // calls. Imports are gathered into batches.
+    const isGathered = request.op === 'call' || isOrdered(request.key) || 'restored' in request
+    if (isGathered && !isTraced) this.#gather(input)
     else this.feed(input, isTraced ? name.id : undefined)
     return promise
   }

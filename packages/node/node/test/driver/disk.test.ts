@@ -173,6 +173,21 @@ describe('disk: the index', () => {
     )
     assert.ok(pieces.length >= 3)
     assert.equal(counters.all().corruptIndexEntries, 1)
+    assert.equal(pieces.at(-1)?.isWhole, false)
+  })
+
+  it('is whole only if it has an entry for each record', async (t) => {
+    const storage = createMemoryStorage()
+    for (const key of ['one', 'two']) await put(storage, key)
+    const feed = t.mock.fn()
+    feedIndex(storage, new Counters(), feed)
+    const [first] = storage.scan('index')
+    await storage.write([{ space: 'index', key: first?.key as Uint8Array, value: null }])
+    feedIndex(storage, new Counters(), feed)
+    assert.deepEqual(
+      feed.mock.calls.map((call) => call.arguments[0].isWhole),
+      [true, false]
+    )
   })
 
   it('prints a failed scan of a later piece, and tries it again', async (t) => {

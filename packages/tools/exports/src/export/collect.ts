@@ -3,6 +3,7 @@
 // 1. The pages of /v1/export, which the node collects from the indexes of all nodes.
 // 2. The check: /v1/keys lists the node's own records, without an index and in another order.
 //    Objects that the pages lacked, and those that they could not read, are fetched one by one.
+//    The listing is skipped if the node has counted as many records as the pages have covered.
 //
 // Ordered and always-writable objects have separate key spaces, so the same key can name one of
 // each. This file tells them apart by giving the ordered keys a prefix (`orderedKey`), and calls
@@ -132,6 +133,8 @@ export class Collector {
       for (const object of objects) this.note(object)
       return output.write(objects, checkpoint)
     }
+    let received = 0
+    let isCounted = false
     while (checkpoint.next !== undefined) {
       const { ordered } = checkpoint
       const page = await this.#page({
@@ -140,6 +143,8 @@ export class Collector {
         classes: part?.classes?.join()
       })
       const { objects, sends = [], silent, flaw, revision, next } = page
+      received += objects.length
+      isCounted ||= page.total === received
       const unread = page.ordered ? page.unread.map(orderedKey) : page.unread
       if (checkpoint.next === '') await output.write([await this.#firstLine(ordered !== false)])
       checkpoint = {
@@ -169,7 +174,8 @@ export class Collector {
       for (const key of part.keys) await addIfMissing(key)
     }
     // The check. /v1/keys lists only always-writable objects.
-    for await (const { keys } of checkpoint.ordered || part?.keys ? [] : keyPages(this.#retries))
+    const needsListing = !isCounted && !checkpoint.ordered && part?.keys === undefined
+    for await (const { keys } of needsListing ? keyPages(this.#retries) : [])
       for (const { key, writtenAt } of keys) {
         // Objects that were written after the export began are skipped. Otherwise the check would
         // never end while clients keep writing.

@@ -15,8 +15,11 @@ interface Waiting {
   readonly resolve: (result: Imported | undefined) => void
 }
 
-/** The most that a node takes in one request. */
+/** A node of any release takes so many objects in one request, and admits as many requests. */
 export const BATCH_OBJECTS = 128
+
+/** A node stores small plain values together, and so takes more of them. */
+export const BATCH_VALUES = 512
 
 /** Larger objects travel alone. */
 const OBJECT_BYTES = 16_000
@@ -58,6 +61,8 @@ export class Batches {
   readonly #path: string
   readonly #open: Waiting[] = []
   #timer: NodeJS.Timeout | undefined
+  /** Whether a batch has failed as a whole, as a large one does at an older node. */
+  hasFailed = false
 
   constructor(target: Target, path: string) {
     this.#target = target
@@ -68,8 +73,8 @@ export class Batches {
   send(json: Buffer): Promise<Imported | undefined> {
     if (json.length > OBJECT_BYTES) return Promise.resolve(undefined)
     return new Promise((resolve) => {
-      if (this.#open.push({ json, resolve }) === BATCH_OBJECTS) this.flush()
-      else this.#timer ??= setTimeout(() => this.flush(), GATHER_MS)
+      this.#open.push({ json, resolve })
+      this.#timer ??= setTimeout(() => this.flush(), GATHER_MS)
     })
   }
 
@@ -89,6 +94,7 @@ export class Batches {
       if (batch.length > 1) results = (await ask(this.#target, request)).body.results as Imported[]
     } catch (error) {
       if (!(error instanceof CliError)) throw error
+      this.hasFailed = true
     }
     for (const [at, { resolve }] of batch.entries()) resolve(results[at])
   }

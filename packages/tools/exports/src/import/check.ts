@@ -1,5 +1,6 @@
-// Lets the node check every line of an import or a restore before the first one is stored, so that
-// one that is refused changes nothing.
+// Checks every line of an import or a restore before the first one is stored, so that one that is
+// refused changes nothing. The node checks the first lines, which also shows that this client may
+// import. Of the others, it gets only those that are not plain (plain-lines.ts).
 
 import { asJson, CliError, hasCode, type Retries, resumable } from '@halley/cli-kit'
 import { bareKey, isClassName, isOrdered, orderedKey, RESERVED_PREFIX } from '@halley/model'
@@ -12,7 +13,8 @@ import {
   sourceHashOf
 } from '../undo/classes.ts'
 import { BATCH_OBJECTS, Batches, bodyOf, WINDOW_BYTES, windowsOf } from './batches.ts'
-import { DRY_RUN } from './instances.ts'
+import { classesIfKnown, DRY_RUN } from './instances.ts'
+import { isPlainLine } from './plain-lines.ts'
 import {
   isRowsPart,
   type ObjectToStore,
@@ -53,13 +55,22 @@ export async function checkImport(
   }
   const order = new OrderCheck()
   let bytes = 0
+  let mayBeClass: ((name: string) => boolean) | undefined
+  let isFirstWindow = true
   try {
     for await (const line of skipThrough(options.after, order.objectsOf(lines))) {
+      if (!isFirstWindow && isPlainLine(line.object)) {
+        const name = classOf(line.key)
+        if (name === '') continue
+        mayBeClass ??= await classNameTest(retries)
+        if (!mayBeClass(name)) continue
+      }
       const json = bodyOf(line.object)
       bytes += json.length
       if (window.push({ line, json }) < BATCH_OBJECTS && bytes < WINDOW_BYTES) continue
       await checkWindow()
       bytes = 0
+      isFirstWindow = false
     }
   } catch (error) {
     throw hasCode(error, 'KEY_ABSENT') && error.details.key === options.after
@@ -83,6 +94,13 @@ export async function checkImport(
   } catch (error) {
     throw unchanged(error)
   }
+}
+
+/** Without a majority the classes cannot be listed, so any name may be that of one. */
+async function classNameTest(retries: Retries): Promise<(name: string) => boolean> {
+  const classes = await classesIfKnown(retries)
+  const names = new Set(classes?.map(({ name }) => name))
+  return (name) => classes === undefined || names.has(name)
 }
 
 function unchanged(error: unknown): unknown {

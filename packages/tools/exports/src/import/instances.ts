@@ -155,10 +155,14 @@ async function classesFor({ keys, hashes }: Contents, retries: Retries): Promise
 }
 
 /** Listing the classes needs a majority, and an import of always-writable objects must not. */
-export function classesIfAvailable(retries: Retries): Promise<ClassView[]> {
+export async function classesIfAvailable(retries: Retries): Promise<ClassView[]> {
+  return (await classesIfKnown(retries)) ?? []
+}
+
+export function classesIfKnown(retries: Retries): Promise<ClassView[] | undefined> {
   return deployedClasses({ ask: retries.askAtMostOnce.bind(retries) }).catch((error: unknown) => {
     if (!isTransient(error)) throw error
-    return []
+    return undefined
   })
 }
 

@@ -23,11 +23,14 @@ import {
   unless
 } from '@halley/cli-kit'
 import { parsedBytesOf, RESERVED_PREFIX } from '@halley/model'
-import { BATCH_OBJECTS, Batches, bodyOf, type Imported } from './batches.ts'
+import { BATCH_OBJECTS, BATCH_VALUES, Batches, bodyOf, type Imported } from './batches.ts'
 import { type Remark, type Resumption, SendsImport, type SendToStore } from './sends.ts'
 
 /** No further object is read while those in flight take this much heap. */
 const IN_FLIGHT_BYTES = 16 * 1024 * 1024
+
+/** A batch has more than BATCH_OBJECTS only while it is smaller than this. */
+const SMALL_BATCH_BYTES = 1024 * 1024
 
 export interface ObjectToStore {
   readonly key: string
@@ -188,6 +191,8 @@ class Upload {
    */
   readonly #unfinished = new Map<ObjectToStore, string | undefined>()
   #bytes = 0
+  /** Whether the objects in flight are always-writable values. */
+  #hasOnlyValues = true
   #last: string | undefined
   #failure: { readonly error: unknown } | undefined
 
@@ -215,12 +220,19 @@ class Upload {
         this.#unfinished.set(object, this.#last)
         if (!isRowsPart(object.object)) this.#last = object.key
         inFlight.set(object.key, this.#storeOne(object))
-        if (inFlight.size === BATCH_OBJECTS || this.#bytes > IN_FLIGHT_BYTES) await this.#drain()
+        this.#hasOnlyValues &&= !('ordered' in object.object || 'code' in object.object)
+        if (this.#isFull) await this.#drain()
       }
     } finally {
       await this.#drain()
     }
     if (this.#failure !== undefined) throw this.#failure.error
+  }
+
+  get #isFull(): boolean {
+    const isCheap = this.#hasOnlyValues && this.#bytes < SMALL_BATCH_BYTES
+    const most = isCheap && !this.#batches.hasFailed ? BATCH_VALUES : BATCH_OBJECTS
+    return this.#inFlight.size >= most || this.#bytes > IN_FLIGHT_BYTES
   }
 
   /**
@@ -230,6 +242,7 @@ class Upload {
   async #drain(): Promise<void> {
     this.#batches.flush()
     await Promise.all(this.#inFlight.values())
+    this.#hasOnlyValues = true
   }
 
   async #storeOne(object: ObjectToStore): Promise<void> {

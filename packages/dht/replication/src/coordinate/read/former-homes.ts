@@ -154,6 +154,6 @@ export class FormerHomeSearch {
 }
 
 /** Each write has reached W of N nodes, so any N - W + 1 of them include one that has it. */
-function nodesToMeetEveryWrite({ n, w }: Quorum): number {
+export function nodesToMeetEveryWrite({ n, w }: Quorum): number {
   return n - w + 1
 }

@@ -44,7 +44,10 @@ export function feedIndex(
 ): void {
   const feedFrom = guarded((key: Uint8Array) => feedIndex(storage, counters, feed, key))
   const found: Entry[] = []
-  const onCorrupt = (): void => counters.add('corruptIndexEntries')
+  const onCorrupt = (): void => {
+    counters.add('corruptIndexEntries')
+    indexOf(storage).isDamaged = true
+  }
   try {
     for (const entry of storage.scan('index', { limit: BATCH, onCorrupt, after })) found.push(entry)
   } catch (error) {
@@ -60,7 +63,9 @@ export function feedIndex(
     .map(({ key, value }) => readIndexEntry(key, value))
     .filter((entry) => entry !== undefined)
   for (const { n } of entries) noteN(storage, n)
-  feed({ type: 'storage.indexed', entries, last })
+  const isWhole =
+    last && !indexOf(storage).isDamaged && storage.count('index') === storage.count('record')
+  feed({ type: 'storage.indexed', entries, last, isWhole })
   if (!last) setImmediate(() => feedFrom((found.at(-1) as Entry).key))
 }
 
@@ -113,5 +118,5 @@ export function noteN(storage: Storage, n: number): void {
   indexOf(storage).ns.add(n)
 }
 
-/** Each N that the copies of a storage have, and whether its index was read completely. */
-const indexOf = perStorage(() => ({ ns: new Set<number>(), isRead: false }))
+/** Each N that the copies of a storage have, and what the scan of its index has found. */
+const indexOf = perStorage(() => ({ ns: new Set<number>(), isRead: false, isDamaged: false }))
