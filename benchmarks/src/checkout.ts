@@ -21,6 +21,7 @@ export interface Checkout extends AsyncDisposable {
 }
 
 /**
+ * Checks a commit out into a temporary folder.
  * @param commit a name that git knows. Default: the last commit or, if nothing has changed since,
  *   the one before it
  * @throws RangeError if there is no such commit

@@ -5,15 +5,18 @@ import { join } from 'node:path'
 import { Program } from '../../test/support/program.ts'
 import { enterNamespace, isolated } from './namespace.ts'
 
-/** The suite's side. @param file the program, relative to this folder */
+/**
+ * Called by the suite: runs the program, and returns its result.
+ * @param file the program, relative to this folder
+ */
 export async function runIsolated<Result>(file: string, args: readonly string[]): Promise<Result> {
   const words = [join(import.meta.dirname, file), ...args]
   return JSON.parse(await new Program(process.execPath, words, { stderr: 'inherit' }).succeeds())
 }
 
 /**
- * The program's side. It ends the process, because requests may still wait for a node that was
- * killed.
+ * Called by the program: enters the namespace, and prints what `measure` returns. It then ends the
+ * process, because requests may still be waiting for a node that was killed.
  */
 export async function printIsolated(measure: () => Promise<object>): Promise<never> {
   if (!isolated()) process.exit(enterNamespace())

@@ -1,3 +1,4 @@
+// Tests the suite `compare`: its ratios, and a short real run.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { bench, show } from '../src/suites/compare.ts'

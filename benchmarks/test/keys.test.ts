@@ -1,4 +1,4 @@
-// Random keys are within bounds, repeatable, and have the right distribution.
+// The load generator's random keys are within bounds, repeatable, and have the right distribution.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'

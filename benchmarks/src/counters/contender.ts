@@ -1,5 +1,5 @@
-// What the suite `counters` needs of a system: nodes that keep durable counters, and the HTTP
-// request that raises one.
+// A contender is a system that the suite `counters` measures: Halley, etcd or workerd. It has nodes
+// that keep durable counters, and an HTTP request that increments (raises) one.
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { createPrng } from '@halley/basics'
 import { Pipe } from '../../../test/faults/force/proxy/pipe.ts'
@@ -36,8 +36,8 @@ export interface Layout {
 }
 
 /**
- * Nodes listen for each other here. Outgoing sockets are not bound to this address, so a free port
- * stays free.
+ * The address on which nodes listen for each other. Outgoing sockets use 127.0.0.1 instead, so none
+ * takes a port that was found free here.
  */
 export const PEER_HOST = '127.0.0.2'
 

@@ -38,7 +38,8 @@ export async function startEtcd(layout: Layout, folder: string): Promise<Contend
   return {
     urls,
     pids: programs.map(({ child }) => child.pid as number),
-    // Keys and values are in base64, which four digits are.
+    // etcd wants keys and values in base64. A counter's name, which is four digits, is valid
+    // base64.
     change: () => ({ path: '/v3/kv/put', body: '{"key":"%s","value":"MQ=="}' }),
     async killLeader() {
       const leader = (await Promise.all(urls.map(isLeader))).indexOf(true)

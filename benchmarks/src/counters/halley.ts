@@ -5,7 +5,10 @@ import { deploy, startNodes } from '../nodes.ts'
 import { CLASSES, type ClassName } from './classes.ts'
 import { type Contender, type Layout, PEER_HOST, portForPeers, raise } from './contender.ts'
 
-/** @param classes those to deploy. The first one serves the loads that name none. */
+/**
+ * Starts the nodes.
+ * @param classes those to deploy. The first one serves the loads that name none.
+ */
 export async function startHalley(
   layout: Layout,
   classes: readonly ClassName[],

@@ -37,7 +37,8 @@ const LAYOUTS: readonly Layout[] = isSetups
   : [{ nodes: 1, rttMs: 0 }, NEAR]
 
 /**
- * After a kill, a new attempt starts this often, because an earlier one may wait for the dead node.
+ * After the leader is killed, a new request starts at this interval, because an earlier one may be
+ * waiting for the dead node.
  */
 const ATTEMPT_MS = 50
 const GIVE_UP_MS = 30_000
@@ -46,7 +47,7 @@ const GIVE_UP_MS = 30_000
 interface Trial {
   readonly contender: Contender
   readonly load: Load
-  /** Whether a case needs it. Its rounds are then longer. */
+  /** Whether it belongs to a row of `CASES`. Its rounds are then longer. */
   readonly isCase: boolean
   readonly rounds: Figures[]
   /** The first seconds of the system, if it began with this load. */
@@ -115,7 +116,7 @@ async function startSystems(
 /** The trials take turns in each round, so that noise hits all alike. */
 async function run(trials: readonly Trial[], { rttMs }: Layout, script: string): Promise<void> {
   for (const { contender, load } of trials) await untilServing(contender, load.className)
-  // With distant nodes the round trip decides, so the compiler matters little.
+  // With distant nodes, the round trip dominates, so a short warm-up is enough.
   const isBrief = isShort || rttMs > 0
   for (const own of Map.groupBy(trials, (trial) => trial.contender).values()) {
     // The heaviest load warms the system up.
@@ -134,8 +135,8 @@ async function run(trials: readonly Trial[], { rttMs }: Layout, script: string):
 }
 
 /**
- * A call costs much more until V8 has compiled its path. A lone client takes another path, and
- * needs long for the same number of calls.
+ * Warms Halley up, because a call costs much more until V8 has compiled its path. A single client
+ * takes another path, and needs more time to make enough calls.
  */
 async function warm(first: Trial, rest: readonly Trial[], script: string): Promise<void> {
   await measure(first, WARM_SECONDS.heaviest, script)

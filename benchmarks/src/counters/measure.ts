@@ -8,7 +8,10 @@ import type { Contender } from './contender.ts'
 import type { Load, Rate } from './loads.ts'
 import { callOverHttp } from './wrk.ts'
 
-/** @param script where wrk's script may be written */
+/**
+ * Runs one load, and returns its rate, latencies and costs per call.
+ * @param script where wrk's script may be written
+ */
 export async function measure(
   { contender, load }: { readonly contender: Contender; readonly load: Load },
   seconds: number,

@@ -1,5 +1,5 @@
-// Clients that load a contender in slices of a fraction of a second, which wrk cannot. They keep
-// their connections until the nodes end.
+// Clients for the suite `compare`. They load a contender for a fraction of a second at a time,
+// which wrk cannot do. They keep their connections until the nodes end.
 import { createPrng } from '@halley/basics'
 import { repeatFor } from '../requests.ts'
 import { type HttpConnection, openHttp } from '../systems/http-connection.ts'

@@ -9,7 +9,7 @@ import { type Contender, PEER_HOST } from './contender.ts'
 
 export const WORKERD_VERSION = '1.20261211.1'
 
-/** It is installed here on first use, because it is no dependency of Halley. */
+/** workerd is installed here on first use, because it is no dependency of Halley. */
 const HOME = join(import.meta.dirname, `../../../node_modules/.cache/workerd-${WORKERD_VERSION}`)
 
 const WORKER = `

@@ -31,9 +31,9 @@ export async function callOverHttp(
     perSecond,
     succeeded: sum(rates.map(({ succeeded }) => succeeded)),
     failed: sum(rates.map(({ failed }) => failed)),
-    // That of the middle node.
+    // The median of the nodes' medians.
     medianMs: median(rates.map(({ medianMs }) => medianMs)),
-    // That of the slowest node.
+    // The p99 of the slowest node.
     p99Ms: Math.max(...rates.map(({ p99Ms }) => p99Ms))
   }
 }

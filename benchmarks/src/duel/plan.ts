@@ -12,11 +12,14 @@ export interface Settings {
   /** Requests a second at each cluster, once it is warm. With 0, `clients` sets the pace. */
   readonly rate: number
   /**
-   * Requests that each cluster answers first. Five processes need this many until V8 has compiled
-   * their paths.
+   * The number of requests that warm each cluster up. With five processes, V8 needs about 100,000
+   * to compile their paths.
    */
   readonly warm: number
-  /** Less than 20 may miss or double the checkpoint that a node makes every 10 s. */
+  /**
+   * How long the measurement lasts. Less than 20 s may miss the checkpoint that a node makes every
+   * 10 s, or count it twice.
+   */
   readonly seconds: number
 }
 

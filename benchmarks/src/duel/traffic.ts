@@ -45,7 +45,7 @@ export class Traffic {
     })
   }
 
-  /** Keeps the clients busy until the cluster has answered so many requests. */
+  /** Keeps the clients busy until the cluster has answered `count` requests in all. */
   runUntil(count: number): Promise<void> {
     return this.#eachClient(async () => {
       while (this.answered < count && !this.#isOver) await this.#askAny()

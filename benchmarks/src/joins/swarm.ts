@@ -25,7 +25,7 @@ async function timed(act: () => Promise<unknown>): Promise<{ ms: number; cpuMs: 
 
 /** An overloaded network may not answer at all. */
 const REQUEST_MS = 10_000
-/** The pace of the joins is that of this many. */
+/** `grow` estimates the time of a join from this many recent ones. */
 const PACE_JOINS = 10
 
 function succeeds(request: Promise<unknown>): Promise<boolean> {

@@ -9,7 +9,10 @@ export type Failure = 'crashed' | 'hung'
 
 export type Child<Served extends Functions> = ReturnType<typeof startChild<Served>>
 
-/** @param module one that calls `serveParent` */
+/**
+ * Forks a module, and returns a function that calls it.
+ * @param module one that calls `serveParent`
+ */
 export function startChild<Served extends Functions>(
   module: URL,
   args: string[],

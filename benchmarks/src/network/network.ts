@@ -157,8 +157,8 @@ const SAMPLE_MS = 1_000
  */
 const IDLE_SHARE = 0.03
 /**
- * The cores that all processes together may use then. Fifty nodes with that share each would still
- * fill the machine.
+ * The most cores that all processes of an idle network may use together. Fifty nodes with
+ * `IDLE_SHARE` each would still fill the machine.
  */
 const IDLE_CORES = 0.6
 /** A new node looks itself up again after 1 and 4 seconds, so one quiet sample is not enough. */
@@ -194,7 +194,8 @@ export interface Measured extends Medians<'perSecond' | keyof Latency | 'cpuMs'>
 }
 
 /**
- * @param client the network of the worker that sends the requests, if that is not one of the nodes
+ * Lets the worker of one node send a load, and measures it.
+ * @param client the network of that worker, if it is not one of the measured nodes
  */
 export async function measure(
   network: Network,

@@ -48,7 +48,10 @@ export function memoryOf(pids: readonly number[]): { residentMb: number; anonymo
   return { residentMb: mbEach(residentBytes), anonymousMb: mbEach(anonymousBytes) }
 }
 
-/** @param whose the process itself, or its children that have ended */
+/**
+ * The CPU time of a process so far.
+ * @param whose the process itself, or its children that have ended
+ */
 export function cpuSecondsOf(pid: number, whose: 'own' | 'children' = 'own'): number {
   const stat = read(`/proc/${pid}/stat`)
   // The program's name is in parentheses and may hold spaces. Counted from there, 11 to 14 are

@@ -1,5 +1,5 @@
-// Installs Halley and hyperswarm, each in a project of its own. From its sources, Halley starts far
-// more slowly, and has a larger heap.
+// Installs Halley and hyperswarm, each in a project of its own. The installed package is measured,
+// because Halley starts far more slowly from its sources, and has a larger heap.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

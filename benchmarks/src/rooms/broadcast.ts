@@ -11,7 +11,7 @@ const ROUNDS = 20
 
 export interface Broadcast {
   readonly listeners: number
-  /** Besides the leader. */
+  /** The nodes besides the leader. */
   readonly gateways: number
   readonly messages: number
   readonly lastMs: number
@@ -27,7 +27,10 @@ export async function measureBroadcast(nodes: Nodes, isShort: boolean): Promise<
   const leader = nodes.url(nodes.all.findIndex(({ id }) => id === coordinator))
   const sent = async () => (await ask<Status>(`${leader}/v1/status`)).counters.messagesSent ?? 0
   let heard = 0
-  /** The lower quartile leaves out the heartbeats, which fall into many rounds. */
+  /**
+   * Broadcasts `ROUNDS` times. It reports the lower quartile of the messages, because many rounds
+   * also count Raft's heartbeats.
+   */
   const rounds = async (expected: number) => {
     const [messages, delays]: [number[], number[]] = [[], []]
     while (messages.length < ROUNDS) {

@@ -28,7 +28,7 @@ const COMPACTED_MS = 1_500
 
 export async function measureKeystrokes(nodes: Nodes, isShort: boolean): Promise<Keystrokes[]> {
   const typed = isShort ? 500 : 1_500
-  // V8 compiles the node's code meanwhile.
+  // A warm-up, during which V8 compiles the node's code.
   await measure(nodes, 0, 4 * typed, WRITERS)
   const rows: Keystrokes[] = []
   for (const writers of [1, WRITERS])

@@ -52,8 +52,8 @@ export interface Moves extends Latency {
   readonly shown: number
   readonly cores: number
   /**
-   * For each move that all others got while it was measured. This still compares if a system falls
-   * behind.
+   * The CPU time for each move that reached all other users during the measurement. It stays
+   * comparable if a system falls behind.
    */
   readonly cpuUs: number
   readonly diskBytes: number
@@ -137,7 +137,8 @@ async function measure(
     }
   }, 1)
   await setTimeout(1_000 * seconds.warm)
-  // `watch` subtracts the traffic from all that was written, which cannot show an exact zero.
+  // The disk is measured by the pages written. The counter of all written bytes includes the
+  // network traffic, and so cannot show an exact zero.
   const written = usageOf(pids).pagesWrittenBytes
   fromMs = performance.now()
   const used = await watch(pids, () => setTimeout(1_000 * seconds.measured))

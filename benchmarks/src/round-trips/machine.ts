@@ -22,7 +22,10 @@ let laptop: Laptop | undefined
 const calls = {
   serve: async (at: Endpoint, isFirst: boolean) => void (await system.serve(at, isFirst)),
 
-  /** The visitor stays, so that its announcements do. */
+  /**
+   * Writes the keys that later requests read. The visiting node keeps running, so that its
+   * announcements remain.
+   */
   async write(requests: readonly (readonly [Verb, string])[]): Promise<void> {
     const visitor = await system.visit()
     await visitor.joined()

@@ -6,8 +6,8 @@ import type { Calls } from './machine.ts'
 /** Each system has its own range of ports. */
 export const PORTS = { halley: 4_000, hyperdht: 5_000, 'kad-dht': 6_000 }
 /**
- * These count as private. A machine runs many nodes, and a routing table takes only a few from one
- * public range.
+ * The address of a server's nodes. It is in a range for documentation, which counts as private. A
+ * machine runs many nodes, and a routing table would take only a few from one public range.
  */
 export const ipOf = (server: number): string => `203.0.113.${11 + server}`
 
@@ -22,6 +22,7 @@ export async function addServer(internet: Internet, server: number): Promise<Mac
 }
 
 /**
+ * Starts the process, and returns a function that makes one of its `Calls`.
  * @param from the module of Halley
  * @param first the address of the server that founds the network
  */

@@ -95,8 +95,8 @@ async function hyperdht(first: Endpoint): Promise<System> {
 
 async function kadDht(first: Endpoint): Promise<System> {
   const { startAt } = await import('../systems/kad-dht.ts')
-  // With libp2p's pings of all connections, the nodes use up the cores, and requests would wait for
-  // those.
+  // With libp2p's pings of all connections, the nodes use up the cores, and requests would be
+  // delayed. So the pings are off.
   const pings = { enabled: false }
   const bootstrap = [addressOf(first)]
   return {

@@ -11,7 +11,7 @@ import type { Stalls } from './watched-node.ts'
 
 const launcher = join(import.meta.dirname, 'watched-node.ts')
 
-/** How long a duty may take. */
+/** How long a background duty, such as the repair of all copies, may take. */
 export const DUTY_MS = 30 * 60_000
 
 export class LargeCluster {

@@ -34,7 +34,7 @@ export const VALUE = 'v'.repeat(100)
 /** Of twenty keys, one has a timer and one a lifetime. */
 const KINDS = 20
 
-/** Tombstones, besides the live keys and as a share of them. */
+/** The number of tombstones, as a share of the live keys. They come on top of those. */
 export const TOMBSTONES = 0.1
 
 const { graceMs, quorum } = REPLICATION_DEFAULTS
@@ -48,14 +48,20 @@ const OVERDUE_MS = 2 * 3_600_000
 const TIMER_MS = 24 * 3_600_000
 const SOURCE = 'export default { ticks: 0, onTimer() { this.ticks++ } }'
 
-/** Large commits, because each rewrites nearly all pages of the index. */
+/**
+ * The writes in flight. Many make the commits large, which is faster because each commit rewrites
+ * nearly all pages of the index.
+ */
 const IN_FLIGHT = 20_000
 
 /** As long as a real node's id. */
 const OWNER = `12D3KooW${'a'.repeat(44)}`
 const ACTOR = randomBytes(8).toString('hex')
 
-/** Keys arrive in no order, so pages are as full as in a real database. */
+/**
+ * The key with this number. It is a hash, so keys arrive in no order, and pages are as full as in a
+ * real database.
+ */
 export function keyOf(number: number): string {
   return `user/${sha256(String(number)).slice(0, 16)}`
 }
@@ -66,7 +72,7 @@ export function isPlain(number: number): boolean {
 }
 
 /**
- * Returns the file of a database with so many live keys. One that an earlier run has left in the
+ * Returns the file of a database with this many live keys. One that an earlier run has left in the
  * folder is used again.
  */
 export async function filledDatabase(folder: string, keys: number): Promise<string> {

@@ -54,8 +54,8 @@ const EVENTS: Readonly<Record<EventName, (scene: Scene, ms: number) => Promise<v
 export const pidOf = ({ program }: Member): number => program.child.pid as number
 
 /**
- * A starting node would have a machine of its own. So it loads its code on the clients' core, and
- * only then moves to the nodes' core.
+ * In production, a starting node has a machine of its own. So here it loads its code on the
+ * clients' core, and only then moves to the nodes' core.
  */
 async function startNode({ cluster, cores }: Scene, at: number): Promise<void> {
   await cluster.start(at)

@@ -8,7 +8,10 @@ import type { EventResult } from './events.ts'
 import { type Plan, ROWS, turnsOf } from './plan.ts'
 import { Subject } from './subject.ts'
 
-/** It is filled in step by step, so a row that fails keeps what it has measured. */
+/**
+ * The result of one row. It is filled in step by step, so a row that fails keeps what it has
+ * measured.
+ */
 export interface RowResult {
   /** Rows that took turns have the same time. */
   readonly at: string

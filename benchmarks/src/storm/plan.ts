@@ -53,9 +53,9 @@ export const ROWS: Readonly<Record<string, Row>> = {
 
 export interface Plan {
   readonly keys: number
-  /** Of the peak, and of each event. */
+  /** How often the peak and each event are measured. */
   readonly rounds: number
-  /** V8 compiles the path of a request in this time. */
+  /** The load before any warm measurement, during which V8 compiles the path of a request. */
   readonly warmUpSeconds: number
   readonly peakSeconds: number
   readonly eventSeconds: number
@@ -99,7 +99,7 @@ export function turnsOf(
   })
 }
 
-/** Dynamo's limit for a response. */
+/** A response within this time counts as timely. The figure is from the paper on Dynamo. */
 export const TIMELY_MS = 300
 /** A client gives up after this long. */
 export const PATIENCE_MS = 2_000

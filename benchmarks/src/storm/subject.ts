@@ -18,7 +18,7 @@ const CREATION_MS = 20_000
 /** The traffic runs for this long before an event. */
 const LEAD_IN_MS = 3_000
 const AUDIT_MS = 10_000
-/** As a multiple of the warm-up of five nodes. */
+/** The longest warm-up, as a multiple of that of five nodes. */
 const LONGEST_WARM_UP = 3
 
 interface Parts {
@@ -31,8 +31,8 @@ interface Parts {
 }
 
 /**
- * Between its steps, a cluster waits on the clients' core. Suspending it instead would be a fault
- * of its own.
+ * A cluster that is measured. While other rows take their turn, it idles on the clients' core.
+ * Suspending it would be a fault of its own.
  */
 export class Subject {
   readonly #parts: Parts
@@ -77,7 +77,7 @@ export class Subject {
     return peak
   }
 
-  /** Lets the event happen at half of the peak. */
+  /** Lets the event happen while the load is half of the peak rate. */
   async undergo(event: EventName, peak: number): Promise<EventResult> {
     const { row, plan, cores, cluster } = this.#parts
     // Losing the leader would be another event, so the member that fails is always a follower.
@@ -94,6 +94,9 @@ export class Subject {
     return this.#parts.canaries.audit(AUDIT_MS)
   }
 
+  /**
+   * Runs `act` with the cluster on the wanted cores, and then moves it back to the clients' core.
+   */
   async #on<Result>(wanted: string | undefined, act: () => Promise<Result>): Promise<Result> {
     const { cluster, cores } = this.#parts
     await moveTo(cluster, wanted)

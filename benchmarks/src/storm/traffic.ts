@@ -27,8 +27,8 @@ export class Traffic {
   }
 
   /**
-   * Waits until it is too late for a timely response to the requests before `end`. Later responses
-   * still update the result.
+   * The seconds from `start` to `end`. It first waits until no request of those seconds can still
+   * get a timely response. Later responses still update the result.
    */
   async between(start: number, end: number): Promise<Second[]> {
     await setTimeout(Math.max(0, 1_000 * (end + 0.5 - this.now())))

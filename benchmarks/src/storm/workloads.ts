@@ -40,7 +40,7 @@ const post = (path: string, body: object): Request => ({ method: 'POST', path, b
 
 export type Workloads = Readonly<Record<'values' | 'objects' | 'class' | 'etcd', Workload>>
 
-/** @param bytes what every key holds */
+/** The workloads for values of this many bytes. */
 export function workloadsOf(bytes: number): Workloads {
   const text = 'x'.repeat(bytes)
   return {

@@ -266,7 +266,10 @@ const NODE_ID = randomBytes(20).toString('latin1')
 
 const bytesOf = (text: string): Buffer => Buffer.from(text, 'latin1')
 
-/** @param more bencoded arguments after the info-hash */
+/**
+ * A query of the Mainline DHT about an info-hash.
+ * @param more bencoded arguments after the info-hash
+ */
 export function dhtQuery(transaction: number, method: string, hash: Buffer, more = ''): Buffer {
   const args = `d2:id20:${NODE_ID}9:info_hash20:${hash.toString('latin1')}${more}e`
   const packet = bytesOf(`d1:a${args}1:q${method.length}:${method}1:t4:____1:y1:qe`)
@@ -276,7 +279,8 @@ export function dhtQuery(transaction: number, method: string, hash: Buffer, more
 
 /**
  * `get_peers` of random swarms, or of unknown ones. For a known swarm, an answer without peers is a
- * fault: it is what an unproven address gets.
+ * fault: the gateway shortens its answers to an address that has not yet shown that it receives
+ * packets.
  */
 export function peerQueries(port: number, swarms?: Swarms): RequestKind {
   const endOf = (packet: Buffer) => DHT_END.exec(packet.subarray(-32).toString('latin1')) ?? []
@@ -304,7 +308,7 @@ export function peerQueries(port: number, swarms?: Swarms): RequestKind {
   }
 }
 
-/** The token of an answer with its key, in bencode. */
+/** The entry `token` of an answer, with its dictionary key and still bencoded. */
 export function tokenIn(packet: Buffer): string | undefined {
   const token = /5:token(\d+):/.exec(packet.toString('latin1'))
   return token?.input.slice(token.index, token.index + token[0].length + Number(token[1]))

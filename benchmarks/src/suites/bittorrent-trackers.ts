@@ -24,7 +24,7 @@ import {
 const SETTLE_MS = 4_000
 export const WANTED_PEERS = 50
 /**
- * An answer waits for its batch, so Halley needs many requests in flight. More would overflow the
+ * Halley answers in batches, so it needs many requests in flight. More would overflow the
  * socket buffers of the others.
  */
 export const IN_FLIGHT = { halley: 3_000, queries: 1_000, others: 128 }
@@ -53,9 +53,10 @@ export function swarmsOf(length: number, peers: number): Swarms {
 }
 
 /**
- * `contenders` are all trackers, of which the first is `durable`.
+ * Starts all trackers, and returns them as `contenders`. The first, Halley on three nodes with
+ * disks, is also returned as `durable`.
  * @param stack ends them
- * @param swarms all that will be announced
+ * @param swarms all swarms that will be announced, which opentracker has to know in advance
  */
 export async function startTrackers(stack: AsyncDisposableStack, swarms: readonly Swarms[]) {
   const folderIn = async (parent: string) => stack.use(await temporaryFolder(parent)).path

@@ -47,7 +47,10 @@ export const bench = repeated(async (input, isShort): Promise<ClassesResult> => 
   return { instances, bytesEach, rollout: await rollOut(cluster, clients, instances) }
 })
 
-/** The node that deploys, and so most likely sweeps, is cut off soon after. */
+/**
+ * Deploys a new version under load, and waits until the sweep has upgraded all instances. The node
+ * that deploys most likely runs that sweep, and is cut off soon after the deploy.
+ */
 async function rollOut(
   cluster: Proxied,
   clients: Client[],

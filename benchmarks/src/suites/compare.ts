@@ -74,8 +74,8 @@ async function startTrial(contender: Contender, load: Load) {
       this.calls += await callFor(SLICE_MS)
     },
     /**
-     * A round includes the slices of the others, because a node collects garbage and writes to its
-     * disk after its own.
+     * Ends a round. Its CPU time includes the slices of the other versions, because a node collects
+     * garbage and writes to its disk after its own slice.
      */
     endRound(): void {
       const { cpuSeconds } = usageOf(contender.pids)

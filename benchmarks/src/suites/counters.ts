@@ -69,7 +69,7 @@ export async function bench(input?: string, isShort = false): Promise<CountersRe
   return runContenders(names, isShort)
 }
 
-/** @param words the arguments of counters/main.ts */
+/** Runs counters/main.ts with these arguments, and adds the versions of etcd and workerd. */
 export async function runContenders(
   words: readonly string[],
   isShort: boolean

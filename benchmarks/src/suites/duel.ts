@@ -103,7 +103,7 @@ async function writeIdentity(folder: string, at: number): Promise<void> {
   await writeFile(join(folder, 'identity.key'), privateKeyToProtobuf(key), { mode: 0o600 })
 }
 
-/** Ends the traffic afterwards. */
+/** Records each cluster's answers and CPU time in `WINDOWS` windows, and then stops the traffic. */
 async function measure(contenders: readonly Contender[], seconds: number): Promise<Line[]> {
   const windowMs = (1_000 * seconds) / WINDOWS
   const totalsOf = ({ traffic, pids }: Contender): Window => ({

@@ -43,7 +43,9 @@ export function headersOf(address: string, token = TOKENS.page): Record<string, 
   }
 }
 
-/** Each property has a name of its own, which is the most expensive input. */
+/**
+ * A list of objects whose properties all have different names, which is the most expensive input.
+ */
 function objects(length: number): object[] {
   return Array.from({ length }, (_, at) => ({ [at.toString(36)]: 0 }))
 }

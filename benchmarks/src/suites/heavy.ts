@@ -35,7 +35,10 @@ interface Worker {
   add(rounds: number): number
 }
 
-/** Too much for the node's own thread, so a short call needs a worker too. */
+/**
+ * The loop iterations of a short call. They are too many for the node's main thread, so a short
+ * call needs a worker too.
+ */
 const SHORT_ROUNDS = 40_000
 
 const NOTEBOOK = `import * as Y from ${JSON.stringify(fileURLToPath(import.meta.resolve('yjs')))}

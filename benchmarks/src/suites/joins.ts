@@ -181,7 +181,7 @@ async function visitors({ swarm, others, bootstrap, plan, firstKey }: Scene) {
     failedPuts += await swarm.call('request', 'put', firstKey + at, 1)
     all.push(await others.call('visit', bootstrap, firstKey + at))
   }
-  // The first half warms the process up.
+  // Only the second half counts. The first half warms the process up.
   const visits = all.slice(all.length / 2)
   return {
     visitMs: median(visits.map(({ ms }) => ms)),

@@ -16,7 +16,10 @@ import { repeat } from '../requests.ts'
 import { httpClient, isInstalled } from '../systems/program.ts'
 
 const NODES = 3
-/** The requests of a round. A number, unlike a time, does the same work on a busy machine. */
+/**
+ * The requests of a round. A fixed number does the same work on a busy machine, which a fixed time
+ * would not.
+ */
 const REQUESTS = 10
 const USUAL: Pace = { warmUpMs: 2_000, roundMs: 0, rounds: 5 }
 const ONCE: Pace = { warmUpMs: 0, roundMs: 0, rounds: 1 }

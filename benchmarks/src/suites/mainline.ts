@@ -1,6 +1,9 @@
 // Measures the CPU that gateways take for queries of the Mainline DHT, beside a node of libtorrent.
 // All run at once, and take turns under load, so that a busy machine slows them alike. This process
 // is the client.
+//
+// A gateway is calm while it gets few requests, and then stores each announcement at once. A busy
+// gateway defers those puts (docs/more/bittorrent-dht.md).
 import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import { Programs } from '../../../test/support/program.ts'
@@ -31,14 +34,14 @@ const IN_FLIGHT = 48
 const SMALL_SWARMS = 500
 /** Lookups or new swarms of each gateway in a round that is not a flood. */
 const FEW = 30
-/** A calm gateway gets eight requests a second, and a busy one puts ten deferred swarms. */
+/** A calm gateway gets eight requests a second, and a busy one makes ten deferred puts a second. */
 const CALM_MS = 125
 const DEFERRED_MS = 100
 const SETTLE_MS = 35_000
 /** A gateway is busy after this many gets, or announcements, in a row. */
 const BURST = 250
 
-/** It joins nobody, and its rate limits are lifted. */
+/** A DHT node of libtorrent, which joins no network and has no effective rate limits. */
 const LIBTORRENT = `
 import sys, time, libtorrent as lt
 session = lt.session({'listen_interfaces': '127.0.0.1:0', 'dht_bootstrap_nodes': '', 'enable_lsd': False, 'enable_upnp': False,
@@ -182,7 +185,10 @@ async function startSystems(stack: AsyncDisposableStack): Promise<System[]> {
   return systems
 }
 
-/** @param queries how many answers count as one request */
+/**
+ * Floods all nodes of a system for a round, and returns the cost of one request.
+ * @param queries how many answers count as one request
+ */
 function flood({ pids, nodes }: System, kindAt: KindAt, queries: number): Promise<Round> {
   // On a busy machine, a new gateway may answer nothing for a whole round.
   return until(async () => {
@@ -199,7 +205,7 @@ function flood({ pids, nodes }: System, kindAt: KindAt, queries: number): Promis
   }, 'the node to answer')
 }
 
-/** @returns the share of the queries that failed */
+/** Sends each node `count` queries, one after the other. Returns the share that failed. */
 async function inTurn(
   { nodes }: System,
   kindAt: KindAt,
@@ -224,8 +230,9 @@ async function idleShareOf({ pids }: System): Promise<number> {
 }
 
 /**
- * The cost of each of the FEW requests that `act` sends to every node. The last call of `isDone` is
- * not counted.
+ * The CPU time of each of the `FEW` requests that `act` sends to every node, without the idle
+ * share. The measurement lasts until `isDone` returns true, and leaves out the cost of that last
+ * call.
  */
 async function beyondIdle(
   system: System,
@@ -245,8 +252,8 @@ async function beyondIdle(
 }
 
 /**
- * Uses up the gets and puts that a gateway makes at once. Announcements to one swarm leave only one
- * put deferred.
+ * Makes a gateway busy, by using up the gets and puts that it makes without delay. The
+ * announcements all go to one swarm, so only one put is left deferred.
  */
 async function makeBusy(system: System, joinHot: KindAt): Promise<void> {
   for (const kindAt of [peerQueries, joinHot])

@@ -39,7 +39,7 @@ export const bench = repeated(async (_input, isShort): Promise<OrderedResult> =>
   return { resumesMs, readMs }
 })
 
-/** Two nodes are not the leader, and take equally long. */
+/** The median time of a read through the slowest node, which is one of the two followers. */
 async function timeReads(cluster: Proxied, rttMs: number, reads = READS.measured): Promise<number> {
   await cluster.proxies.weather(NAMES, NAMES, { delayMs: rttMs / 2 })
   const readAt = async (name: string): Promise<number> => {
@@ -53,7 +53,10 @@ async function timeReads(cluster: Proxied, rttMs: number, reads = READS.measured
   return figure(Math.max(...(await Promise.all(NAMES.map(readAt)))))
 }
 
-/** Writes to so many keys that the node almost surely leads the group of one. */
+/**
+ * Pauses a node, and returns the time until puts through another node have succeeded. There are
+ * enough keys that the paused node almost surely leads the group of one.
+ */
 async function timeFailover(cluster: Proxied, name: string): Promise<number> {
   await cluster.healthy()
   await untilLeadersSpread(cluster)

@@ -103,8 +103,8 @@ const STEPS = [
 ] as const
 
 /**
- * A slow machine takes fewer rounds, so that the suite ends in time. The second size needs seven
- * minutes of it.
+ * A slow machine takes fewer rounds, so that the suite ends in time. `NEXT_SIZE_MS` of it is
+ * reserved for each further size of network.
  */
 const MAX_MS = 22 * 60_000
 const NEXT_SIZE_MS = 7 * 60_000

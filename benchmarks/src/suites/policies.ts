@@ -19,8 +19,8 @@ const EXAMPLE = new URL('../../../examples/tracker-objects/hide-seeds.aso.ts', i
 const WARM_UP = 15_000
 const NONE = 'no object'
 /**
- * An answer waits for its round of the ledger, so a gateway needs many requests in flight. A slow
- * one would leave them to its next turn.
+ * A gateway answers in batches, so it needs many requests in flight. A slow gateway gets fewer, or
+ * it would still be answering them in its next turn.
  */
 const IN_FLIGHT = { fast: 500, slow: 50 }
 

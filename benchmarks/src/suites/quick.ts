@@ -59,7 +59,10 @@ export interface QuickResult {
 /** The nodes of one checkout (`library`), and their other clients. */
 type Deployment = Readonly<Record<Way, Network>> & AsyncDisposable
 
-/** @param input the other commit */
+/**
+ * Runs the suite.
+ * @param input the commit to compare with
+ */
 export async function bench(input?: string, isShort = false): Promise<QuickResult> {
   const plan = isShort ? SHORT : PLAN
   await using other = await checkOut(input)

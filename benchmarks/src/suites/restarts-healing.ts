@@ -1,5 +1,5 @@
 // The part of the suite `restarts` that heals partitions. It runs in a network namespace of its
-// own, where a firewall drops all packets between the nodes. A proxy would not do: it hides TCP's
+// own, where a firewall drops all packets between the nodes. A proxy would not work: it hides TCP's
 // retransmission backoff, which outlasts a partition by up to its length.
 //
 // Its arguments are the lengths of the partitions in seconds. It prints its rows as JSON.

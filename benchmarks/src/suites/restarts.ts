@@ -14,24 +14,27 @@ import { runIsolated } from '../isolated.ts'
 import { ask } from '../nodes.ts'
 
 /**
- * Outgoing sockets are not bound to this address. So a node's ports stay free while the node is
- * down.
+ * The address on which the nodes listen. Outgoing sockets use 127.0.0.1 instead, so none takes the
+ * ports of a node that is down.
  */
 export const HOST = '127.0.0.2'
 /** How long the nodes are down in each round. */
 const DOWN_MS = [4_000, 1_000, 4_000]
 export const ROUNDS = DOWN_MS.length
 export const UP_MS = 4_000
-/** A busy machine yields a bad figure instead of an error. */
+/** A long timeout, so that a busy machine yields a bad figure instead of an error. */
 export const PATIENT_MS = 240_000
 
 /**
- * In seconds. TCP retransmits after about 13 s and then not before 26 s, so the second one is its
- * worst case.
+ * The lengths of the partitions, in seconds. TCP retransmits after about 13 s and then not before
+ * 26 s, so 15 s is its worst case.
  */
 const PARTITIONS = ['5', '15']
 
-/** Of the five nodes, the first is the bootstrap node of the others. */
+/**
+ * Which of the five nodes start again. Node 0 is the bootstrap node of the others. With `isPaused`,
+ * it is paused instead of killed.
+ */
 const FAULTS = {
   'all return': { returning: [0, 1, 2, 3, 4], isPaused: false },
   'two stay down': { returning: [2, 3, 4], isPaused: false },
@@ -145,8 +148,8 @@ async function measure(
 }
 
 /**
- * Deploys a class. Returns the requests to each group that has a majority among `nodes`, which go
- * to `urls`.
+ * Deploys a class. Returns functions that send one put, or one call, to each group that has a
+ * majority among `nodes`. The requests are spread over `urls`.
  */
 export async function prepare(first: Started, nodes: readonly Started[], urls: readonly string[]) {
   await send('PUT', `${first.http}/v1/classes/counter`, { code: await counterCode(1) })

@@ -111,7 +111,8 @@ const MEASURES: Readonly<Record<Varied, (plan: Plan) => AsyncIterable<Row>>> = {
   },
   async *valueBytes(plan) {
     await using network = await start(3, plan)
-    // New nodes are slower, which would make the smallest values seem dearer than the next ones.
+    // New nodes are slower, which would make the smallest values seem more expensive than the next
+    // ones.
     await costsOf(network, { prefix: 'v100', count: 1_000, valueBytes: 100 }, plan)
     for (const [at, count] of plan.some([
       [1_000, 1_000],

@@ -23,8 +23,9 @@ import {
 const OTHERS = { visitors: 20, perSecond: 300 }
 
 /**
- * `burst`: the heavy visitor has begun, and uses up what it may take at once. In a shorter flood,
- * one checkpoint would decide the p99.
+ * The lengths of the phases. In `burst`, the heavy visitor has just begun, and uses up the
+ * allowance that it may spend at once. If `flooded` were shorter, one checkpoint would decide the
+ * p99.
  */
 const PHASE_MS = { warmUp: 30_000, quiet: 3_000, burst: 1_500, flooded: 10_000 }
 

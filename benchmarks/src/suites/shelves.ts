@@ -23,7 +23,10 @@ interface Shelf {
   size(): [number, number]
 }
 
-/** @param asked the nodes that each client knows. The clients take turns. */
+/**
+ * Starts the nodes, and deploys the class.
+ * @param asked for each client, the nodes that it knows. The clients take turns.
+ */
 export async function startShelves(...asked: (readonly string[])[]) {
   await using starting = new AsyncDisposableStack()
   const cluster = starting.use(await startProxied('rows'))

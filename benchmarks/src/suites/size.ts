@@ -189,7 +189,8 @@ async function monitor(cluster: LargeCluster, seconds: number): Promise<void> {
 }
 
 /**
- * The node replays its log, reads its index, receives hints, and catches up with its Raft groups.
+ * Kills a node and restarts it. It replays its log, reads its index, receives hints, and catches up
+ * with its Raft groups.
  */
 async function restart(cluster: LargeCluster): Promise<void> {
   await cluster.kill()
@@ -198,8 +199,8 @@ async function restart(cluster: LargeCluster): Promise<void> {
 }
 
 /**
- * A node with a schedule and without a backup begins one a few seconds after its start. The export
- * checks itself against a listing of all keys.
+ * Restarts a node with a schedule for backups. It has no backup yet, so it begins an export a few
+ * seconds after its start. The export checks itself against a listing of all keys.
  */
 async function scheduledExport(cluster: LargeCluster): Promise<void> {
   await cluster.kill()

@@ -42,8 +42,8 @@ function chosenBy(input: string | undefined, isShort: boolean): string[] {
 }
 
 /**
- * Saved rows stay only if they have the same plan, because the text above the table describes all
- * rows.
+ * Adds the new rows to the saved ones. Saved rows stay only if they were measured with the same
+ * plan, because the text above the table describes all rows.
  */
 export function merge(saved: StormResult | undefined, fresh: StormResult): StormResult {
   if (saved === undefined || JSON.stringify(saved.plan) !== JSON.stringify(fresh.plan)) return fresh

@@ -21,20 +21,23 @@ export interface Clients extends Disposable {
 }
 
 const HOST = '127.0.0.1'
-/** As the least patient clients do. */
+/** A client gives up after this time, as the least patient real clients do. */
 const GIVE_UP_MS = 5_000
 
 const HASH = Buffer.from(randomBytes(10).toString('hex'))
 let swarms = 0
 
-/** Its bytes need no escapes in a URL. */
+/** An info-hash that has not been used yet. Its bytes need no escapes in a URL. */
 function newHash(): Buffer {
   const hash = Buffer.from(HASH)
   hash.write(`${(swarms++).toString(36)}-`)
   return hash
 }
 
-/** @param needsPeers counts a lookup without peers as refused, which is how the DHT refuses one */
+/**
+ * Clients that look a swarm up in the DHT, and then announce themselves.
+ * @param needsPeers counts a lookup without peers as refused, which is how the DHT refuses one
+ */
 export async function dhtClients(port: number, needsPeers: boolean): Promise<Clients> {
   const { ask, close } = await openSocket(peerQueries(port))
   return {

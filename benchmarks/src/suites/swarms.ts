@@ -19,7 +19,10 @@ const FLAGS = [
   '--announce-rate-all',
   '1000000'
 ]
-/** It adds a peer, so that a lookup which it has served can be told from a refused one. */
+/**
+ * A tracker object. It adds a peer, so that a lookup which it has served can be told from a refused
+ * one.
+ */
 const POLICY = `export default { perClient: { sample: 30 }, onGet: ({ payload }) => [...payload.peers, { ip: '127.0.0.1', port: 2 }] }`
 const CHOICES = {
   size: ['one', 'three'],
@@ -33,8 +36,8 @@ const PHASES_MS = {
 const PROMPT_MS = 2_000
 const RECOVERY_MS = 3_000
 /**
- * The pools of clients, for each gateway, of which the faster gives its peak. The plain UDP tracker
- * answers in batches, and so needs more.
+ * The peak is measured with two pools of clients, and the higher rate counts. These are their sizes
+ * for each gateway. The plain UDP tracker answers in batches, and so needs more clients.
  */
 const POOLS = { batched: [1_000, 2_000], other: [100, 300] } as const
 /** How long a refused client of a pool waits, so that refusals do not lower the peak. */
@@ -111,7 +114,7 @@ async function measure(
     row.defer(() => move(cores?.all, cores?.all))
     await move(cores?.nodes, cores?.clients)
     // A client costs nearly as much as a plain tracker's answer, so one core of clients cannot
-    // overload a whole core.
+    // overload a whole core. A busy loop therefore takes half of the gateway's core.
     const isHalved = size === 1 && !hasPolicy && way !== 'dht' && cores !== undefined
     if (isHalved) {
       const spinner = new Program('taskset', ['-c', cores.nodes, 'sh', '-c', 'while :; do :; done'])
@@ -185,8 +188,9 @@ async function rateOfPool(join: Join, size: number, ms: number): Promise<number>
 }
 
 /**
- * Resolves RECOVERY_MS after the load. `prompt` includes the onset, and leaves out what is served
- * after the end.
+ * Starts clients at a fixed rate for `ms`, and resolves `RECOVERY_MS` later. `prompt` is the rate
+ * of clients that were served within `PROMPT_MS`. It covers the whole overload, including its
+ * onset, and leaves out what is served after its end.
  */
 async function overload(join: Join, rate: number, ms: number) {
   const counts = { sent: 0, prompt: 0, served: 0, refused: 0 }

@@ -11,7 +11,7 @@ import { cpuMicrosOf } from '../network/usage.ts'
 import { type Nodes, OPERATOR, startNodes, temporaryFolder } from '../nodes.ts'
 import { isInstalled } from '../systems/program.ts'
 
-/** They make 80 KB of JSON. */
+/** The default number of cards on the board that is watched. They make 80 KB of JSON. */
 const CARDS = 710
 const WARM_UP_WRITES = 3
 /** A node shows a watcher at most one state in 50 ms. */
@@ -195,7 +195,7 @@ function halleyWays(nodes: Nodes, cards: number, users: readonly User[]): Way[] 
       write: (board) => writer.ordered.set('board', board),
       watch: (show) => follow(nodes.connect(0).ordered.watch('board'), show)
     },
-    // The state of an instance is limited.
+    // A larger board would exceed the limit on an instance's state.
     ...(cards <= CARDS ? methods : []),
     {
       name: 'a key, as server-sent events without patches',

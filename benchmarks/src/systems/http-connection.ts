@@ -54,7 +54,8 @@ export async function openHttp(url: string): Promise<HttpConnection> {
 }
 
 /**
- * A chunked body, as etcd sends it for large values, is returned with the marks of its chunks.
+ * Whether the whole response has arrived. A chunked body, as etcd sends it for large values, is not
+ * decoded: callers get it with the chunk headers.
  * @param body where the body begins
  */
 function isComplete(text: string, body: number): boolean {

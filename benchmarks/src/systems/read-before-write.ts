@@ -17,7 +17,10 @@ export interface Client<What, Found> {
   get(key: string): Promise<Found>
 }
 
-/** Attempts of one put. Other requests may create siblings between its get and itself. */
+/**
+ * Attempts of one put. Several may be needed, because other requests may create siblings between
+ * the get and the put.
+ */
 const TRIES = 3
 
 interface Known {

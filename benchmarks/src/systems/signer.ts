@@ -36,7 +36,7 @@ export function verify(signature: Buffer, message: Buffer, publicKey: Buffer): b
 }
 
 /**
- * Makes sequence numbers from the clock. They stay ahead of it only if there are more than a
+ * Makes sequence numbers from the clock. They run ahead of it only if there are more than a
  * thousand puts in a millisecond.
  */
 export function createSequence(): () => number {

@@ -22,7 +22,10 @@ interface Contender {
   run(url: string, rounds: number, width: number): Promise<unknown>
 }
 
-/** The destination. It answers 1, and notes when the requests for a path under /timed arrive. */
+/**
+ * The server `service` is the destination of the workflows' requests, and answers each with 1. For
+ * each path under /timed, this has the times at which its requests arrived.
+ */
 const arrivals = new Map<string, number[]>()
 let requests = 0
 const service = createServer(({ url = '' }, response) => {
@@ -45,7 +48,10 @@ const WORKFLOWS = {
   }`
 }
 
-/** Nodes with default flags. @param url of the destination */
+/**
+ * Starts nodes with default flags.
+ * @param url the destination of the workflows' requests
+ */
 async function startHalley(count: number, url: string) {
   const files = { '--webhooks': JSON.stringify({ service: { url, classes: ['steps'] } }) }
   const nodes = await startNodes(count, { files, classes: WORKFLOWS })
