@@ -323,6 +323,11 @@ export interface Finished {
    * no random number, used no rows and made no host call.
    */
   readonly repeatable: boolean
+  /**
+   * A class's method has run for a watcher, is repeatable, and has not looked at its caller. So any
+   * watcher of the same call would get this outcome.
+   */
+  readonly ignoresCaller?: true
   /** The handler has made a host call, and has read the clock before or after that. */
   readonly hasReadClock?: true
   /** Names of the object's handlers. */

@@ -108,6 +108,7 @@ export function effectsOf(
     handlers,
     usage
   }
+  if (done.ignoresCaller) effects.ignoresCaller = true
   if (hasReadClock) effects.hasReadClock = true
   const { type } = invocation.event
   if (frame === undefined) {

@@ -158,6 +158,7 @@ test('replies arrive as they were sent, and names of handlers are sent once', (c
     stateChanged: true,
     localChanged: false,
     repeatable: true,
+    ignoresCaller: frame !== undefined,
     hasReadClock: frame === undefined,
     rows: undefined,
     handlers,

@@ -62,7 +62,9 @@ export const BOOTSTRAP = {
    */
   endEvent: 18,
   /** (namespace) → nothing; lets the script of `crdt` prepare the default export */
-  loaded: 19
+  loaded: 19,
+  /** () → whether the event is a watched call, and has learnt nothing about its caller */
+  ignoresCaller: 20
 } as const
 
 /** Actions and calls that one event may ask for. */

@@ -44,6 +44,7 @@ import { hostFunctions } from './host-functions.ts'
 import { Images } from './image.ts'
 import { AttemptEnded, type Instance, instantiate } from './instance.ts'
 import {
+  ask,
   call,
   deserialise,
   type Interpreter,
@@ -369,6 +370,7 @@ export class Machine {
     const draft = results(interpreter, meter, verdict, running, untouched)
     const isAsLoaded = this.#checkVariables(running, verdict.state)
     draft.repeatable = repeatable
+    draft.ignoresCaller = repeatable && !draft.stateChanged && this.#ignoresCaller(running.program)
     draft.hasReadClock = hasReadClock
     draft.rows = rows?.last
     if (draft.stateChanged && request.isStored) this.#states.replaced()
@@ -378,6 +380,12 @@ export class Machine {
     else if (request.cache) this.#keepHeap(running.program, request.cache)
     if (draft.stateChanged || draft.localChanged) this.#checkReadable(running, draft, meter)
     return draft
+  }
+
+  #ignoresCaller({ isClass }: Program): boolean {
+    if (!isClass) return false
+    disarm(this.#instance)
+    return ask(this.#interpreter, 'ignoresCaller')
   }
 
   /**

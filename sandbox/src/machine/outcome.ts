@@ -235,6 +235,8 @@ export type MachineReply =
        * no host call.
        */
       readonly repeatable: boolean
+      /** See `Finished.ignoresCaller` in ../contract.ts. */
+      readonly ignoresCaller?: boolean | undefined
       /** Whether the handler made a host call, and read the clock. */
       readonly hasReadClock?: boolean | undefined
       /** The last writes of a handler that has used rows. */

@@ -106,6 +106,7 @@ export function draftReply(
     stored: undefined,
     localChanged: false,
     repeatable: false,
+    ignoresCaller: undefined,
     hasReadClock: undefined,
     rows: undefined,
     handlers: [],

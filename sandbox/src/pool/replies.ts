@@ -35,8 +35,8 @@ const FAILED = -1
 
 const DECISIONS: readonly (Decision | 'wait')[] = ['keep', 'refuse', 'wait']
 
-/** Flags of a reply: what changed, whether the run is repeatable, and `hasReadClock`. */
-const CHANGED = { state: 1, local: 2, repeatable: 4, clock: 8 } as const
+/** Flags of a reply: what changed, and what the run has depended on. */
+const CHANGED = { state: 1, local: 2, repeatable: 4, clock: 8, ignoresCaller: 16 } as const
 
 /** The length of a frame or a state that is not there. */
 const ABSENT = -1
@@ -124,6 +124,7 @@ function writeNumbers(numbers: Float64Array, at: number, reply: MachineReply): v
     (reply.stateChanged ? CHANGED.state : 0) |
     (reply.localChanged ? CHANGED.local : 0) |
     (reply.repeatable ? CHANGED.repeatable : 0) |
+    (reply.ignoresCaller ? CHANGED.ignoresCaller : 0) |
     (reply.hasReadClock ? CHANGED.clock : 0)
   numbers[at + REPLY.frameBytes] = reply.frame?.length ?? ABSENT
   numbers[at + REPLY.storedBytes] = reply.stored?.length ?? ABSENT
@@ -179,6 +180,7 @@ export class ReplyReceiver extends RingReader<ReplyParcel> {
         stateChanged: (changes & CHANGED.state) !== 0,
         localChanged: (changes & CHANGED.local) !== 0,
         repeatable: (changes & CHANGED.repeatable) !== 0,
+        ignoresCaller: (changes & CHANGED.ignoresCaller) !== 0,
         hasReadClock: (changes & CHANGED.clock) !== 0,
         rows: parcel?.rows[index],
         handlers: code.handlers,

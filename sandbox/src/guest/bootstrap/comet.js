@@ -17,8 +17,9 @@ import {
   world
 } from './built-ins.js'
 import { cacheMethods, uncounted } from './cache.js'
+import { currentCaller, replaceCaller } from './caller.js'
 import { callMethods, reads } from './calls.js'
-import { caller, coordinatesOf, impure, key, pure, replaceCaller } from './event.js'
+import { coordinatesOf, impure, key, pure } from './event.js'
 import { hash, remaining, time, verify } from './host.js'
 import { nodeID, nodeIP, switchPrivates } from './object.js'
 import { checkOptions } from './options.js'
@@ -84,7 +85,7 @@ const api = {
     return pure ? impure('comet.coordinates()') : coordinatesOf(1)
   },
   get caller() {
-    return caller
+    return currentCaller()
   },
   rows: rowsWithin(''),
   getASOKey() {

@@ -1,6 +1,7 @@
-// Holds the current event inside the interpreter: the object's key, the caller, `local`, and
-// whether the code may use the clock and randomness.
+// Holds the current event inside the interpreter: the object's key, `local`, and whether the code
+// may use the clock and randomness.
 import { define, Failure, nativeRandom, setPrototypeOf, world } from './built-ins.js'
+import { isWatchedCall, observed, replaceCaller } from './caller.js'
 import { coordinates, withholdLocal } from './host.js'
 
 /** @typedef {'load' | 'merge' | 'validate' | false} Purity */
@@ -14,8 +15,6 @@ export let loading = true
 export let pure = 'load'
 /** @type {string | undefined} */
 export let key
-/** @type {Caller | undefined} */
-export let caller
 /**
  * The network coordinates of the caller and of the node, once they have been fetched.
  * @type {unknown[] | undefined}
@@ -97,15 +96,14 @@ export const prepare = (event) => {
   pure = event[3]
   world.local = event[5] ? noLocal : event[0]
   key = event[6]
-  caller = /** @type {Caller | undefined} */ (event[event[4]])
-  if (caller !== undefined) setPrototypeOf(caller, callerPrototype)
-}
-
-/** @param {Caller} other */
-export const replaceCaller = (other) => {
-  caller = other
+  const caller = /** @type {Caller | undefined} */ (event[event[4]])
+  replaceCaller(caller)
+  if (caller === undefined) return
+  setPrototypeOf(caller, callerPrototype)
+  if (isWatchedCall(caller)) event[event[4]] = observed(caller)
 }
 
 export const forgetEvent = () => {
-  caller = places = undefined
+  replaceCaller(undefined)
+  places = undefined
 }

@@ -12,6 +12,7 @@ import './comet.js'
 import { actions, forgetActions } from './actions.js'
 import { objectPrototype, world } from './built-ins.js'
 import { hasUsedCache, leaveCache } from './cache.js'
+import { ignoresCaller } from './caller.js'
 import { answer, forgetCalls, requested } from './calls.js'
 import { describe, stackAtTrap } from './errors.js'
 import { callerPrototype, forgetEvent, noLocal, prepare } from './event.js'
@@ -97,5 +98,6 @@ export default [
   () => inherited !== undefined,
   () => hasUsedCache,
   endEvent,
-  loaded
+  loaded,
+  () => ignoresCaller
 ]

@@ -19,6 +19,7 @@ import {
   toLowerCase,
   tryToDefine
 } from './built-ins.js'
+import { observeWatchedCalls } from './caller.js'
 import { hasReadLocales } from './locales.js'
 import { declarePrivates, hidden, hidePrivates, PROGRESS, showPrivates } from './privates.js'
 
@@ -158,7 +159,10 @@ export const adopt = (namespace) => {
       }
     }
   }
-  if (typeof inherited === 'object') protectMethods(inherited)
+  if (typeof inherited === 'object') {
+    protectMethods(inherited)
+    observeWatchedCalls()
+  }
   if (hasReadLocales && ((inherited ?? object).onMerge || object.onValidate))
     return [
       [

@@ -3,7 +3,8 @@
 // They throw where the code must be deterministic (`pure`, in event.js).
 import { act, snapshot } from './actions.js'
 import { define, Failure, NativeProxy, objectPrototype, world } from './built-ins.js'
-import { caller, impure, pure } from './event.js'
+import { currentCaller } from './caller.js'
+import { impure, pure } from './event.js'
 
 /** @type {Pick<Comet, 'send' | 'workflow'>} */
 export const messageMethods = {
@@ -64,7 +65,7 @@ export const messageMethods = {
       throw new Failure('a method cannot wait for a run; let the run call a method when it is done')
     }
     /** @param {unknown[]} args */
-    const start = (...args) => run.startAs(caller === undefined ? undefined : caller.user, ...args)
+    const start = (...args) => run.startAs(currentCaller()?.user, ...args)
     return {
       start,
       signal: run.signal,

@@ -10,6 +10,9 @@
 // with a capability (a token for a later reply) is never cached, because each token is different.
 // Nor is a signed call, which has an id of its own.
 //
+// A watched method that has not looked at its caller answers all its watchers, whoever they are.
+// The sandbox observes that (sandbox/src/guest/bootstrap/caller.js).
+//
 // Budgets: the object is charged as if the handler had run. The node's CPU share is charged only
 // the real cost.
 import { defined, LruMap } from '@halley/basics'
@@ -43,6 +46,7 @@ type Inputs = Pick<
 interface CachedGet {
   readonly given: Inputs
   readonly node: NodeAddress
+  readonly ignoresCaller: boolean
   readonly outcome: Succeeded
   readonly bytes: number
 }
@@ -95,7 +99,7 @@ export class GetCache {
   }
 
   /** Caches the outcome of a repeatable run. */
-  add(invocation: Invocation, node: NodeAddress, outcome: Succeeded): void {
+  add(invocation: Invocation, node: NodeAddress, outcome: Succeeded, ignoresCaller = false): void {
     if (!isCacheable(invocation, outcome)) return
     const { key } = invocation
     const given = inputsOf(invocation)
@@ -103,6 +107,7 @@ export class GetCache {
     const entry = {
       given,
       node: { id: node.id, address: node.address },
+      ignoresCaller,
       // The handler changed nothing, so the outcome shares the bytes of the input instead of
       // keeping its own.
       outcome: {
@@ -140,10 +145,11 @@ function isCacheable({ event, caller }: Invocation, outcome: Succeeded): boolean
   )
 }
 
-function isSame({ given: known, node }: CachedGet, asked: Invocation, here: NodeAddress): boolean {
+function isSame(cached: CachedGet, asked: Invocation, here: NodeAddress): boolean {
+  const { given: known, node, ignoresCaller } = cached
   return (
     // Most gets differ in the caller, so it comes first.
-    isSameCaller(known.caller, asked.caller) &&
+    (ignoresCaller ? isWatcher(asked.caller) : isSameCaller(known.caller, asked.caller)) &&
     known.hash === asked.hash &&
     known.source === asked.source &&
     known.signature === asked.signature &&
@@ -157,6 +163,11 @@ function isSame({ given: known, node }: CachedGet, asked: Invocation, here: Node
 }
 
 type Caller = Invocation['caller']
+
+// A room treats the calls of its connections differently.
+function isWatcher({ watching, connection }: Caller): boolean {
+  return watching === true && connection === undefined
+}
 
 // All that handlers know of a caller. Coordinates do not count, because a run that reads them is
 // not cached.

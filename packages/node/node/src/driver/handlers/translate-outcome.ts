@@ -63,7 +63,7 @@ export function translateOutcome(
 
   const result = privileged ? { ...translated, privileged } : translated
   if (outcome.ok && outcome.repeatable && outcome.actions.length === 0)
-    node.getCache?.add(invocation, node, result)
+    node.getCache?.add(invocation, node, result, outcome.ignoresCaller)
   return result
 }
 
