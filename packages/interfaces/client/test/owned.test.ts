@@ -17,6 +17,7 @@ import { type CounterName, createNode } from 'halley'
 import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { type ModifiedNode, startModifiedNodes } from '../../../../test/support/modified-nodes.ts'
 import { LIMIT_MS, until } from '../../../../test/support/wait.ts'
+import { Connection } from '../src/connection.ts'
 import {
   type ClientOptions,
   createClient,
@@ -27,6 +28,7 @@ import {
 } from '../src/index.ts'
 import { sign } from '../src/owned/cryptography.ts'
 import { OwnedKeys } from '../src/owned/owned-keys.ts'
+import { gatewaySource } from '../src/owned/source.ts'
 
 const GUEST_BOOK = `export default {
   onValidate: ({ value }) => typeof value === 'string' && value.length <= 20
@@ -293,7 +295,11 @@ test('a client notices a gateway that lies, in gets, puts and watches, and with 
     [[], 'STEPPED_BACK']
   ] as [never, string][]) {
     t.mock.method(front.node.owned, 'read', async () => lie)
-    t.mock.method(front.node.owned, 'write', async () => lie)
+    t.mock.method(front.node.owned, 'write', async (_: string, [entry]: object[]) => {
+      // The gateway then passes the lie on as it is.
+      Reflect.deleteProperty(entry!, 'knownRules')
+      return lie
+    })
     t.mock.method(front.node.owned, 'watch', async function* (...terms: Parameters<typeof watch>) {
       for await (const change of watch(...terms)) yield { ...change, value: lie }
     })
@@ -678,4 +684,38 @@ test('a visitor of a single node demands only the numbers that it has named', as
   await owned.put(key, 1)
   assert.equal((await owned.get(key)).value, 1)
   await assert.rejects((await visit({ w: 2 })).put(key, 2), { code: 'WRITE_QUORUM_UNMET' })
+})
+
+test('a put is answered with all entries only if its writer does not know the rules', async (t) => {
+  const key = await newKey()
+  const owner = clientOf(t, ann)
+  await owner.share(key, { writers: [bob.id] })
+  await owner.put(key, 1, { name: 'other' })
+  const connection = new Connection([gateway.url])
+  t.after(() => connection.close())
+  const source = gatewaySource(connection, LIMIT_MS, t.signal)
+  const answers: string[] = []
+  const write: typeof source.write = async (...request) => {
+    const entries = (await source.write(...request)) as SignedEntry[]
+    answers.push(
+      entries
+        .map(({ kind, name }) => `${kind} ${name}`.trim())
+        .toSorted()
+        .join()
+    )
+    return entries
+  }
+  const writer = new OwnedKeys({ ...source, write }, { user: bob })
+  await writer.put(key, 1, { name: 'own' })
+  await writer.put(key, 2, { name: 'own' })
+  await writer.put(key, 3)
+  await owner.share(key, { writers: [bob.id, eve.id] })
+  await writer.put(key, 4, { name: 'own' })
+  assert.deepEqual(answers, [
+    'rules,value other,value own',
+    'rules,value own',
+    'rules,value',
+    'rules,value,value other,value own'
+  ])
+  assert.equal((await writer.get(key)).entries.length, 2)
 })

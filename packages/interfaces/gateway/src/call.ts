@@ -122,6 +122,8 @@ export interface Answer {
   readonly headers?: Readonly<Record<string, string>> | undefined
   /** Sent as JSON. */
   readonly body?: object | undefined
+  /** If `body` shows only a part of what the request has worked on, a visitor pays for this. */
+  readonly unabridged?: object
   /** Sent unchanged, with the `content-type` in `headers`. Only HTTP can carry it. */
   readonly content?: string | Buffer | Readable
   /** The states of a watched object. Each adapter streams them in its own format. */

@@ -9,6 +9,7 @@ import { HalleyError, type RoomConnection } from 'halley'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { Nodes } from '../../../../test/support/ordered-nodes.ts'
 import { eventually, until } from '../../../../test/support/wait.ts'
+import { createUser, ownedKeys } from '../../client/src/index.ts'
 import { limited } from '../src/access/limited.ts'
 import { ParsedValues } from '../src/access/sizes.ts'
 import { Visits } from '../src/access/visits.ts'
@@ -182,6 +183,23 @@ test('at a node', async (t) => {
     assert.deepEqual(codes, ['SIGNATURE_INVALID', 'BUSY', 'BUSY', 'BUSY'])
     assert.equal((await send(EVE, 'GET', [`${author}/other`])).status, 200)
   })
+
+  await t.test(
+    'an owned put pays for the whole key, also if it is shown only a part',
+    async (t) => {
+      const user = await createUser()
+      const key = `${user.id}/large`
+      const owner = ownedKeys(node, { user })
+      for (let at = 0; at < 5; at++) await owner.put(key, 'x'.repeat(60_000), { name: `${at}` })
+      await owner.put(key, 1, { name: 'small' })
+      const small = (await node.owned.read(key)).find(({ name }) => name === 'small')
+      const body = JSON.stringify({ entries: [{ ...small, knownRules: 0 }] })
+      const send = visiting(t, ownedRoutes(node.owned, t.signal))
+      await send(ANN, 'GET', [`${user.id}/other`])
+      assert.deepEqual((await send(EVE, 'PUT', [key], body)).body, { entries: [small] })
+      assert.deepEqual(await untilBusy(() => send(EVE, 'PUT', [key], body)), ['ok', 'BUSY'])
+    }
+  )
 })
 
 test('a user who has signed in has a share of its own, and a JWT that was refused names nobody', async (t) => {

@@ -386,8 +386,10 @@ export class OwnedKeys {
         ...entry,
         seq: entry.seq ?? Math.max(nextSeq(entry, seen), floor + 1)
       })
+      // With this, a gateway answers only what `#acceptWrite` checks.
+      const sent = { ...signed, knownRules: seen.get('rules') ?? 0 }
       let refusal: unknown
-      const { entries, rules } = await this.#source.write(key, [signed], { signal }).then(
+      const { entries, rules } = await this.#source.write(key, [sent], { signal }).then(
         // The node has accepted the entry, so a failed check is no refusal.
         (answer) =>
           this.#acceptWrite(key, entry, answer, seen, signal).catch((error) =>

@@ -188,8 +188,8 @@ export class Visits {
     })
     try {
       const answer = await run(call)
-      const { body = {} } = answer
-      const workMs = Math.max(handlerMs, priceOfUsage(body)) + priceOfOutput(body)
+      const { body = {}, unabridged = body } = answer
+      const workMs = Math.max(handlerMs, priceOfUsage(body)) + priceOfOutput(unabridged)
       this.#shares.settle(visit, paidMs, workMs, false, this.#now())
       if (jwt) await this.#identify(jwt)
       return answer

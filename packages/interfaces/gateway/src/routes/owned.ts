@@ -45,10 +45,12 @@ const PUT: RouteDescription = {
   bodyLimit: BODY_LIMITS.entries,
   isForOwnedKeys: true,
   body: {
-    entries: `a list. Each item has \`author\`, \`name\` (at most ${ENTRY_NAME_BYTES} bytes), \`seq\`, \`kind\`, \`body\` (at most ${ENTRY_BODY_BYTES} bytes) and \`signature\``
+    entries: `a list. Each item has \`author\`, \`name\` (at most ${ENTRY_NAME_BYTES} bytes), \`seq\`, \`kind\`, \`body\` (at most ${ENTRY_BODY_BYTES} bytes) and \`signature\`. The first may add \`knownRules\`: the \`seq\` of the rules that the writer has last seen, or 0`
   },
   statuses: { 200: 'the entries are durable at W nodes' },
-  answer: { entries: ENTRIES },
+  answer: {
+    entries: `${ENTRIES}. If \`knownRules\` is current, only the rules and the entries with the names that were written`
+  },
   errors: [
     'a body',
     'a key',
@@ -85,6 +87,25 @@ const WATCH_OWNED: RouteDescription = {
   example: `-N ${EXAMPLE}/watch`
 }
 
+/**
+ * `knownRules` is part of an entry, because nodes of earlier releases ignore it there. They would
+ * refuse a header.
+ */
+type WrittenEntry = SignedEntry & { readonly knownRules?: unknown }
+
+/**
+ * A writer that knows the current rules needs only these, and the entries that could hide its own.
+ * Other rules may have removed any entry, so that writer gets all.
+ */
+function shownAfter(written: readonly WrittenEntry[], all: SignedEntry[]): SignedEntry[] {
+  const known = written[0]?.knownRules
+  if (known === undefined) return all
+  const current = all.find(({ kind }) => kind === 'rules')?.seq ?? 0
+  if (known !== current) return all
+  const names = new Set(written.map(({ name }) => name))
+  return all.filter(({ kind, name }) => kind === 'rules' || names.has(name))
+}
+
 /** @param stopping ends all watches */
 export function ownedRoutes(owned: OwnedEntries, stopping: AbortSignal): Route[] {
   const watch = (call: Call): Answer => {
@@ -96,20 +117,20 @@ export function ownedRoutes(owned: OwnedEntries, stopping: AbortSignal): Route[]
       owned.watch(key, { address: call.address, signal, ...sharingResults(call) })
     )
   }
+  const put = async (call: Call): Promise<Answer> => {
+    readQuery(call)
+    const { entries = [] } = readProperties(call, 'the body is JSON such as {"entries": […]}')
+    // The node checks their form, and counts what it refuses.
+    const written = entries as WrittenEntry[]
+    const all = await owned.write(readKey(call), written, { address: call.address })
+    return { status: 200, body: { entries: shownAfter(written, all) }, unabridged: all }
+  }
   return [
     jsonRoute('GET', PATH, GET, async ({ call, query }) => {
       const options = { address: call.address, everyHome: readFlag(query, 'everyHome') }
       return { entries: await owned.read(readKey(call), options) }
     }),
-    jsonRoute('PUT', PATH, PUT, async ({ call }) => {
-      const { entries = [] } = readProperties(call, 'the body is JSON such as {"entries": […]}')
-      // The node checks their form, and counts what it refuses.
-      return {
-        entries: await owned.write(readKey(call), entries as SignedEntry[], {
-          address: call.address
-        })
-      }
-    }),
+    { method: 'PUT', path: PATH, about: PUT, answer: put },
     { method: 'GET', path: `${PATH}/watch`, about: WATCH_OWNED, answer: watch }
   ]
 }
