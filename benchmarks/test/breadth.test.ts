@@ -21,12 +21,20 @@ test('a cost is marked if it grows faster than its work, and is compared with et
     set: line('linear', { library: [1, 2], HTTP: [2, 2], command: [300, 300], etcd: [1, 4] }),
     flat: line('constant', { library: [2, 4], HTTP: [2, 5] }),
     steep: line('linear', { library: [1, 20], HTTP: [1, 60] }),
-    restore: { ...line('linear', { command: [8, 12] }), beside: 'set' }
+    restore: { ...line('linear', { command: [8, 12] }), beside: 'set' },
+    double: { ...line('linear', { HTTP: [8, 16] }), size: 2, beside: 'set' },
+    many: {
+      ...line('linear', { library: [3, 60], testing: [9, 900] }),
+      size: 2,
+      countsRequests: true
+    }
   })
   assert.match(shown, /^\| set [^▲]* 0\.5 × etcd \|$/m)
   assert.match(shown, /^\| flat .* 2 → 4 \|.* \*\*2 → 5\*\* ▲ \|.* 4 × set \|$/m)
   assert.match(shown, /^\| steep .* 1 → 20 \|.* \*\*1 → 60\*\* ▲ \|.* 30 × set \|$/m)
   assert.match(shown, /^\| restore .* 3 × etcd \|$/m)
+  assert.match(shown, /^\| double .* 2 × etcd \|$/m)
+  assert.match(shown, /^\| many .* 3 × as many sets \|$/m)
 })
 
 test('a row runs through each interface that has its feature', {

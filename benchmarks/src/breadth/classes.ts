@@ -133,6 +133,7 @@ const runOf = (what: string, source: string) =>
     size: 20,
     work: 'linear',
     verb: 'run',
+    countsRequests: true,
     async prepare(run, trial) {
       const { name, size, halley } = trial
       await halley.deploy(`${name}echo`, ECHO)
@@ -246,6 +247,7 @@ export const CLASSES: Readonly<Record<string, Row>> = {
     size: 6,
     work: 'linear',
     verb: 'api',
+    countsRequests: true,
     async prepare(api, trial) {
       const { name, size } = trial
       await deploy(trial, postOf(name))
@@ -262,6 +264,7 @@ export const CLASSES: Readonly<Record<string, Row>> = {
     size: 5,
     work: 'linear',
     verb: 'call',
+    countsRequests: true,
     async prepare(call, trial) {
       await deploy(trial, postOf(trial.name))
       return async () => assert.equal(await call(trial.name, 'one', 'read', trial.size), trial.size)
@@ -282,6 +285,7 @@ export const CLASSES: Readonly<Record<string, Row>> = {
     size: 1_000,
     work: 'linear',
     verb: 'rows',
+    beside: 'keys',
     async prepare(rows, trial) {
       await fillShelf(trial)
       return async () => assert.equal(await rows(`${trial.name}/one`), trial.size)
@@ -292,6 +296,7 @@ export const CLASSES: Readonly<Record<string, Row>> = {
     size: 100,
     work: 'linear',
     verb: 'instances',
+    beside: 'keys',
     async prepare(instances, trial) {
       await fillPlayers(trial)
       return async () => assert.equal(await instances(trial.name), trial.size)
@@ -302,6 +307,7 @@ export const CLASSES: Readonly<Record<string, Row>> = {
     size: 100,
     work: 'linear',
     verb: 'index',
+    beside: 'keys',
     async prepare(index, trial) {
       await fillPlayers(trial)
       return async () => assert.equal(await index(trial.name, 'best'), trial.size)
@@ -325,6 +331,7 @@ export const CLASSES: Readonly<Record<string, Row>> = {
     size: 20,
     work: 'linear',
     verb: 'call',
+    countsRequests: true,
     skips: ['command', 'testing'],
     async prepare(call, trial) {
       const { name, size } = trial
@@ -357,6 +364,7 @@ export const CLASSES: Readonly<Record<string, Row>> = {
     size: 50,
     work: 'linear',
     verb: 'runs',
+    beside: 'keys',
     async prepare(runs, trial) {
       const { name, size, halley } = trial
       await deploy(trial, 'export default async function nothing() {}')

@@ -32,8 +32,10 @@ export interface Row<Verb extends keyof Verbs = keyof Verbs> {
   readonly skips?: readonly InterfaceName[]
   /** The act runs only once, on a new system. */
   readonly isCold?: true
-  /** The row whose figures for etcd are the baseline, if etcd lacks the verb. */
+  /** If etcd lacks the verb: the row whose figures for etcd, scaled to N, are the baseline. */
   readonly beside?: string
+  /** The act is N requests, so its baseline is N sets. */
+  readonly countsRequests?: true
   prepare(verb: Verbs[Verb], trial: Trial): Promise<Act>
 }
 

@@ -122,6 +122,7 @@ export const SERVERS: Readonly<Record<string, Row>> = {
     size: 6,
     work: 'linear',
     verb: 'serve',
+    countsRequests: true,
     async prepare(_, trial) {
       const { size, stack, pids } = trial
       const port = await listen(trial, (request, response) =>
@@ -165,6 +166,7 @@ export const SERVERS: Readonly<Record<string, Row>> = {
     size: 500_000,
     work: 'linear',
     verb: 'serve',
+    beside: 'set-bytes',
     async prepare(serve, trial) {
       const { ask } = await start(serve, trial, 'archive')
       const file = text(trial.size)
@@ -177,6 +179,7 @@ export const SERVERS: Readonly<Record<string, Row>> = {
     size: 500_000,
     work: 'linear',
     verb: 'serve',
+    beside: 'get-bytes',
     async prepare(serve, trial) {
       const { ask } = await start(serve, trial, 'archive')
       const file = text(trial.size)
@@ -200,6 +203,7 @@ export const SERVERS: Readonly<Record<string, Row>> = {
     size: 100,
     work: 'linear',
     verb: 'serve',
+    beside: 'keys',
     async prepare(serve, trial) {
       const ask = await fillTopic(serve, trial)
       return async () =>
@@ -233,6 +237,7 @@ export const SERVERS: Readonly<Record<string, Row>> = {
     size: 50_000,
     work: 'linear',
     verb: 'serve',
+    beside: 'get-bytes',
     async prepare(serve, trial) {
       const { site, get } = await startCache(serve, trial, text(trial.size))
       await get('/page')

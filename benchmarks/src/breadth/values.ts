@@ -346,6 +346,7 @@ export const VALUES: Readonly<Record<string, Row>> = {
     size: 10,
     work: 'linear',
     verb: 'node',
+    countsRequests: true,
     async prepare(node, trial) {
       const { topics } = await visit(node, trial)
       return async (turn) => {

@@ -23,7 +23,7 @@ const FIRST_WARM_UP_MS = 1_000
 /** `--short` divides the sizes by this. */
 const SHORT_DIVISOR = 10
 
-export interface Line extends Pick<Row, 'what' | 'size' | 'work' | 'beside'> {
+export interface Line extends Pick<Row, 'what' | 'size' | 'work' | 'beside' | 'countsRequests'> {
   /** Milliseconds of CPU at the usual size, and at the larger one. */
   readonly ms: Partial<Record<InterfaceName, readonly [number, number]>>
 }
@@ -59,7 +59,7 @@ export async function bench(input?: string, isShort = false): Promise<BreadthRes
   let trials = 0
   for (const name of rows) {
     const row = ROWS[name]!
-    const { what, work, beside, verb, isCold } = row
+    const { what, work, beside, countsRequests, verb, isCold } = row
     const size = isShort ? Math.max(2, row.size / SHORT_DIVISOR) : row.size
     const pace =
       isShort || isCold ? ONCE : { ...USUAL, ...(name === PLAIN && { warmUpMs: FIRST_WARM_UP_MS }) }
@@ -76,7 +76,14 @@ export async function bench(input?: string, isShort = false): Promise<BreadthRes
       ms[through] = (await measure(sides, pace)).map(figure) as [number, number]
     }
     if (Object.keys(ms).length > 0)
-      result[name] = { what, size, work, ms, ...(beside && { beside }) }
+      result[name] = {
+        what,
+        size,
+        work,
+        ms,
+        ...(beside && { beside }),
+        ...(countsRequests && { countsRequests })
+      }
     process.stderr.write(`${name} ${JSON.stringify(ms)}\n`)
   }
   return result
@@ -92,22 +99,27 @@ function cellOf({ work, ms }: Line, through: InterfaceName): string {
 
 /** The highest multiple of the baseline at the larger size. */
 function multipleOf(line: Line, result: BreadthResult): string {
-  const etcd = (result[line.beside ?? ''] ?? line).ms.etcd
+  const beside = result[line.beside ?? ''] ?? line
+  const scale = line.work === 'linear' ? line.size / beside.size : 1
+  const etcd = beside.ms.etcd && scale * beside.ms.etcd[1]
+  const sets = line.countsRequests ? SCALE * line.size : 1
   const ours = NAMES.filter((name) => name !== 'etcd' && line.ms[name] !== undefined)
-  // The start of a command would hide the other interfaces.
-  const compared = ours.length > 1 ? ours.filter((name) => name !== 'command') : ours
+  // The start of a command, and the checks of the test network, would hide the other interfaces.
+  const usual = ours.filter((name) => name !== 'command' && name !== 'testing')
+  const compared = usual.length > 0 ? usual : ours
   if (compared.length === 0) return ''
   const multiples = compared.map((name) =>
-    ratio(line.ms[name]![1], etcd?.[1] ?? result[PLAIN]!.ms[name]![0])
+    ratio(line.ms[name]![1], etcd ?? sets * result[PLAIN]!.ms[name]![0])
   )
-  return `${count(Math.max(...multiples))} × ${etcd === undefined ? 'set' : 'etcd'}`
+  const plain = line.countsRequests ? 'as many sets' : 'set'
+  return `${count(Math.max(...multiples))} × ${etcd === undefined ? plain : 'etcd'}`
 }
 
 export function show(result: BreadthResult): string {
   return [
     `The milliseconds of CPU that all processes use, at the size N and at ${SCALE} times that. ▲ marks a cost that grows over ${TOLERANCE} times as fast as the work. The row \`call\` is marked by design, because each call loads and stores its whole state. \`breadth=rows,steps,client\` chooses rows and interfaces.`,
     'Each interface has a lone node, with a data folder except in the test network (`testing`). One operation runs at a time, and its result is checked. The two sizes take turns, for three rounds of 50 ms of CPU after a short warm-up, and the figure is the median. It is higher than under sustained load, and deferred work may land in the next row, so repeat a surprising row alone. Imports, exports, backups and restores run once, on a new node. The column HTTP also has the servers, the tracker, pages and webhooks, whose figures include much of their warm-up.',
-    'The last column compares the most expensive interface with a baseline. It ignores the command if there are other interfaces, because a command mostly pays for its start. The baseline is etcd 3.4 through its JSON gateway, which imports by transactions of 100 puts. If etcd lacks the feature, it is a set of 100 bytes through the same interface.',
+    'The last column compares the most expensive interface with a baseline. It ignores the command, which mostly pays for its start, and the test network, which drops caches on purpose, if there are other interfaces. The baseline is etcd 3.4 through its JSON gateway, which imports by transactions of 100 puts. Other listings and large bodies are compared with as many of its keys or bytes. Otherwise the baseline is a set of 100 bytes through the same interface, or one for each request if N counts requests.',
     table(
       ['row', 'what', 'N', 'work', ...NAMES, `at ${SCALE} N`],
       Object.entries(result).map(([name, line]) => [
