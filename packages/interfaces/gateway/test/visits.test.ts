@@ -2,14 +2,13 @@
 // still, so nothing is paid back.
 
 import assert from 'node:assert/strict'
-import { generateKeyPairSync } from 'node:crypto'
+import { generateKeyPairSync, sign } from 'node:crypto'
 import test, { type TestContext } from 'node:test'
-import { outlineOf } from '@halley/model'
+import { outlineOf, type SignedEntry, signedText } from '@halley/model'
 import { HalleyError, type RoomConnection } from 'halley'
 import { classCode } from '../../../../test/support/class-code.ts'
 import { Nodes } from '../../../../test/support/ordered-nodes.ts'
 import { eventually, until } from '../../../../test/support/wait.ts'
-import { createUser, ownedKeys } from '../../client/src/index.ts'
 import { limited } from '../src/access/limited.ts'
 import { ParsedValues } from '../src/access/sizes.ts'
 import { Visits } from '../src/access/visits.ts'
@@ -187,15 +186,20 @@ test('at a node', async (t) => {
   await t.test(
     'an owned put pays for the whole key, also if it is shown only a part',
     async (t) => {
-      const user = await createUser()
-      const key = `${user.id}/large`
-      const owner = ownedKeys(node, { user })
-      for (let at = 0; at < 5; at++) await owner.put(key, 'x'.repeat(60_000), { name: `${at}` })
-      await owner.put(key, 1, { name: 'small' })
-      const small = (await node.owned.read(key)).find(({ name }) => name === 'small')
+      const { publicKey, privateKey } = generateKeyPairSync('ed25519')
+      const author = publicKey.export({ format: 'jwk' }).x as string
+      const key = `${author}/large`
+      const entryOf = (name: string, body: string): SignedEntry => {
+        const entry = { author, name, seq: 1, kind: 'value', body } as const
+        const signature = sign(null, Buffer.from(signedText(key, entry)), privateKey)
+        return { ...entry, signature: signature.toString('base64url') }
+      }
+      const large = Array.from({ length: 5 }, (_, at) => entryOf(`${at}`, '1'.repeat(60_000)))
+      await node.owned.write(key, large)
+      const small = entryOf('small', '1')
       const body = JSON.stringify({ entries: [{ ...small, knownRules: 0 }] })
       const send = visiting(t, ownedRoutes(node.owned, t.signal))
-      await send(ANN, 'GET', [`${user.id}/other`])
+      await send(ANN, 'GET', [`${author}/other`])
       assert.deepEqual((await send(EVE, 'PUT', [key], body)).body, { entries: [small] })
       assert.deepEqual(await untilBusy(() => send(EVE, 'PUT', [key], body)), ['ok', 'BUSY'])
     }
