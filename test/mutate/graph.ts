@@ -31,7 +31,7 @@ const PATTERN = /'((?:packages|sandbox|test|examples|benchmarks|docs)\/[^'\s]*[*
 const NAMED_PATH = /^export const (\w+) = \w+\(new URL\('([^']*)', import\.meta\.url\)\)$/gm
 
 /** Files that mention paths only to sort or check them. Their strings make no edges. */
-const LISTS_PATHS = /^test\/(runner\/(tiers|steps|graph)\.ts|architecture\/)/
+const LISTS_PATHS = /^test\/(runner\/(tiers|steps)\.ts|mutate\/graph\.ts|architecture\/)/
 
 interface Use {
   readonly file: string

@@ -1,5 +1,4 @@
-// Tests which modules are loaded when a program imports the library. exports.test.ts tests the
-// import of exported objects.
+// Tests which modules are loaded when a program imports the library.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { test } from 'node:test'
