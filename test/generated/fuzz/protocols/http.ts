@@ -128,6 +128,8 @@ const COMMON_HEADERS: Fields = {
   'Transfer-Encoding': 'chunked',
   'X-Forwarded-For': '203.0.113.9, [::1]:80',
   'X-Request-Id': 'order-7',
+  'If-Match': '"x"',
+  'If-None-Match': '*',
   Range: 'bytes=0-1',
   Upgrade: 'h2c'
 }

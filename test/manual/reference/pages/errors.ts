@@ -31,7 +31,7 @@ interface Explanation {
   readonly means: string
   /** What to do, in whole sentences. Absent if that is obvious, or if the message says it. */
   readonly advice?: string
-  /** The node handles this error itself, so no user has to look it up. */
+  /** Only Halley's own packages meet this error, so the page only names it. */
   readonly isInternal?: true
   /**
    * The same step may succeed later. For the codes of requests,
@@ -66,6 +66,11 @@ const NODE: readonly Table[] = [
   ...[NETWORK_ERRORS, STORAGE_ERRORS, REWRITE_ERRORS]
 ]
 
+/** The page names these once for all limits. */
+const DETAILS_OF_A_LIMIT = /; details: (?:limit, )?(?:used, )?allowed(?: \(bytes.*\))?$/
+/** Errors other than those of requests are mostly read by people, who have the message. */
+const PLAIN_DETAILS = /; details: .*$/
+
 const EFFECTS: Record<Effect, string> = {
   none: 'none',
   value: 'a plain write',
@@ -94,7 +99,7 @@ export function errorsPage(codes: Iterable<string>): string {
   const unknown = Object.keys(RETRIES).filter((code) => !explained.has(code))
   if (unknown.length > 0)
     throw new Error(`the table of retries has codes that do not exist: ${unknown.join(', ')}`)
-  const answered = explain(REQUESTS).flatMap(({ code, text }) =>
+  const answered = explain(REQUESTS, DETAILS_OF_A_LIMIT).flatMap(({ code, text }) =>
     isAnswered(code) ? [{ code, cells: [name(code), String(STATUSES[code]), text] }] : []
   )
   const lasting = answered.filter(({ code }) => isLasting(code)).map(({ cells }) => cells)
@@ -104,10 +109,11 @@ export function errorsPage(codes: Iterable<string>): string {
   const others = (tables: readonly Table[]) =>
     table(
       ['code', 'meaning'],
-      explain(tables).map(({ code, text }) => [name(code), text])
+      explain(tables, PLAIN_DETAILS).map(({ code, text }) => [name(code), text])
     )
+  const listed = new Set(answered.map(({ code }) => code))
   const internal = [...REQUESTS, ...NODE].flatMap((one) =>
-    Object.keys(one).filter((code) => one[code]?.isInternal)
+    Object.keys(one).filter((code) => one[code]?.isInternal && !listed.has(code))
   )
   const internalNames = [...new Set(internal)].sort().map(name).join(', ')
   return `# Error codes
@@ -162,8 +168,8 @@ disk error fails with \`STORAGE_FAILED\`, and has the disk's code as \`details.r
 
 ${others(NODE)}
 
-Halley's own parts also use these codes among themselves: ${internalNames}.
-They need no action.
+Halley's own parts also use these codes among themselves. If a request fails with one, please report
+it: ${internalNames}.
 
 ## Client
 
@@ -192,18 +198,19 @@ function isLasting(code: string): boolean {
  * The description of each code, sorted. Several packages may throw the same code for different
  * reasons.
  */
-function explain(tables: readonly Table[]): { code: string; text: string }[] {
+function explain(tables: readonly Table[], omitted: RegExp): { code: string; text: string }[] {
   const entries = tables.flatMap((one) => Object.entries(one)).filter(([, one]) => !one.isInternal)
   return [...Map.groupBy(entries, ([code]) => code)]
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([code, reasons]) => ({
       code,
-      text: [...new Set(reasons.map(([, one]) => textOf(one)))].join(' Or: ')
+      text: [...new Set(reasons.map(([, one]) => textOf(one, omitted)))].join(' Or: ')
     }))
 }
 
-function textOf({ means, advice, retry }: Explanation): string {
-  return [sentence(means), advice, retry && 'A retry may help.'].filter(Boolean).join(' ')
+function textOf({ means, advice, retry }: Explanation, omitted: RegExp): string {
+  const meaning = means.replace(omitted, '').replace('; details:', '. Details:')
+  return [sentence(meaning), advice, retry && 'A retry may help.'].filter(Boolean).join(' ')
 }
 
 /** A link to a code that several sections have leads to the first. */
