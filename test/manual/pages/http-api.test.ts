@@ -68,7 +68,7 @@ test('each curl line of the HTTP API is answered as the page says', {
     await (command.includes(' -N ') || section.endsWith('/watch') ? curl.stop() : curl.succeeds())
     const [, rest = ''] = text.split(`\n## ${section}\n`)
     const [described = ''] = rest.split('\n## ')
-    const listed = described.match(/(?<=^- Status )\d+/gm) ?? ['200']
+    const listed = described.match(/(?<=^- Status |\[Status )\d+/gm) ?? ['200']
     assert.ok(
       listed.some((one) => one === status),
       `${command}${curl.out}`

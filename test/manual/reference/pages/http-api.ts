@@ -205,7 +205,12 @@ function parametersOf({ about }: Described): string[][] {
 }
 
 function answersOf({ about }: Described): string[][] {
-  return [...rows('header', about.answerHeaders), ...rows('body', about.answer)]
+  const statuses = Object.entries(about.statuses ?? {}).map(([status, text]) => [
+    `Status ${status}`,
+    '',
+    sentence(text)
+  ])
+  return [...statuses, ...rows('header', about.answerHeaders), ...rows('body', about.answer)]
 }
 
 /** The rows of the common parameters, by their text. */
@@ -245,17 +250,9 @@ function section(
   routes: readonly Described[],
   common: ReadonlyMap<string, unknown>
 ): string {
-  const {
-    does,
-    statuses,
-    errors = [],
-    example = `http://127.0.0.1:7070${route.path}`
-  } = route.about
+  const { does, errors = [], example = `http://127.0.0.1:7070${route.path}` } = route.about
   const parameters = withoutRepeats(route, routes, parametersOf, common)
   const answers = withoutRepeats(route, routes, answersOf)
-  const outcomes = Object.entries(statuses ?? {}).map(
-    ([status, text]) => `- Status ${status}: ${sentence(text)}`
-  )
   const codes = errors.filter((one) => !(one in ERRORS_OF))
   return [
     `## ${titleOf(route)}`,
@@ -266,7 +263,6 @@ function section(
       ...linksItem('Shared', parameters.links)
     ]),
     ...list('Response', [
-      ...outcomes,
       ...answers.own.map(itemOf),
       ...linksItem('Shared', answers.links),
       ...linksItem('[Errors](#errors)', codes.map(link))
@@ -279,7 +275,7 @@ function list(title: string, items: readonly string[]): string[] {
 }
 
 function itemOf([name, where, meaning = '']: readonly string[]): string {
-  const place = where === 'body' ? '' : ` (${where})`
+  const place = where === 'body' || where === '' ? '' : ` (${where})`
   return `- ${name}${place}: ${meaning.replace(/^`true`:/, 'If `true`,')}`
 }
 

@@ -14,6 +14,9 @@ import { table } from './markdown.ts'
 /** Three distributions have these parameters, so the page describes them once, by hand. */
 const SHARED_PARAMETER = /\.(?:sessions|absences|sizes)\.(?:mean|median|scale|shape)$/
 
+/** The groups of fields that have a table of their own. */
+const LARGE_GROUPS = ['overlay', 'churn', 'workload']
+
 /** The page with the present lists. */
 export function labPage(path: string): string {
   const metrics = METRICS.map(([name, unit, meaning]) => [
@@ -38,13 +41,12 @@ function fill(page: string, name: string, content: string): string {
 
 function lists(): string {
   const all = [...fieldsByPath(FIELDS)].filter(([path]) => !SHARED_PARAMETER.test(path))
-  const sections = Object.entries(FIELDS).filter(([, one]) => !('allowed' in one))
+  const groupOf = (path: string) => LARGE_GROUPS.find((name) => path.startsWith(`${name}.`))
+  const groups = Map.groupBy(all, ([path]) => groupOf(path))
   const inPhases = Object.entries(PHASE_FIELDS).filter(([, one]) => 'allowed' in one)
   return [
-    list(all.filter(([path]) => !path.includes('.'))),
-    ...sections.map(
-      ([name]) => `### ${name}\n\n${list(all.filter(([path]) => path.startsWith(`${name}.`)))}`
-    ),
+    list(groups.get(undefined)!),
+    ...LARGE_GROUPS.map((name) => `### ${name}\n\n${list(groups.get(name)!)}`),
     `### phases\n\nA list. Each phase can have a \`name\`, fields of \`churn\` and \`workload\`, and:\n\n${list(
       inPhases.map(([name, one]) => [`phases.${name}`, one as Field<unknown>])
     )}`
