@@ -31,10 +31,6 @@ export const EXCERPTS: Readonly<Record<string, Excerpt>> = {
   },
   unseen: { rows: /^(a get|a put|its CPU|at rest)/ },
   bulk: {},
-  counters: {
-    rows: /instance|one client/,
-    columns: ['calls a second', 'p99, ms', 'CPU, µs', 'peer']
-  },
   storm: {
     position: 1,
     rows: /^(values5|etcd5):/,

@@ -128,6 +128,7 @@ const COMMON_HEADERS: Fields = {
   'Transfer-Encoding': 'chunked',
   'X-Forwarded-For': '203.0.113.9, [::1]:80',
   'X-Request-Id': 'order-7',
+  'Halley-Proof': 'a.b.c',
   'If-Match': '"x"',
   'If-None-Match': '*',
   Range: 'bytes=0-1',

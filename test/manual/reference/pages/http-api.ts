@@ -26,7 +26,7 @@ const COMMON_FROM = 8
  * Matches a header that a route refuses. The page says that once for all routes
  * (`applicationPage`).
  */
-const REFUSED_CONDITION = /^`If-(?:None-)?Match`,header,Refused/
+const REFUSED_HEADER = /,header,Refused/
 
 /**
  * @param lines the report's lines, which show what the routes accept and return
@@ -89,6 +89,7 @@ The scopes \`call:CLASS\` and \`owned\` allow only the routes that name them.
 - A value that JSON cannot express is written as an object with one property, such as \`{"$bytes": "aGk="}\`: see [values.md](../build/objects/values.md).
 - A route under \`/v1\` refuses the parameters, properties and \`Halley-\` headers that are not listed here, so that a misspelt one is not ignored.
 - Calls and runs refuse \`If-Match\` and \`If-None-Match\`: let the method check its condition.
+- The routes of a run, except its watch, refuse \`Halley-Proof\`. A signed request calls a method of the run instead, such as \`/v1/classes/{workflow}/{id}/start\`.
 - A route responds with status 200 unless it lists other statuses.
 - Each path that takes GET also takes HEAD, except that of a watch.
 - An error is \`{ "error": { "code": …, "message": … } }\`: see [Errors](#errors).
@@ -199,7 +200,7 @@ function parametersOf({ about }: Described): string[][] {
       ([, , meaning = '']) => !/^Name of the \w+\.$/.test(meaning)
     ),
     ...rows('query', about.query),
-    ...rows('header', about.headers).filter((row) => !REFUSED_CONDITION.test(String(row))),
+    ...rows('header', about.headers).filter((row) => !REFUSED_HEADER.test(String(row))),
     ...rows('body', about.body)
   ]
 }
@@ -239,7 +240,7 @@ function withoutRepeats(
   for (const row of rowsOf(route)) {
     const first = routes.find((other) => rowsOf(other).map(String).includes(String(row)))!
     if (common.has(String(row))) links.push(`[${row[0]}](#common-parameters)`)
-    else if (first !== route) links.push(`[${row[0]}](#${idOf(first)})`)
+    else if (first !== route && row[0] !== 'Status 200') links.push(`[${row[0]}](#${idOf(first)})`)
     else own.push(row)
   }
   return { own, links }
