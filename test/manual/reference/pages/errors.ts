@@ -111,7 +111,7 @@ export function errorsPage(codes: Iterable<string>): string {
       ['code', 'meaning'],
       explain(tables, PLAIN_DETAILS).map(({ code, text }) => [name(code), text])
     )
-  const listed = new Set(answered.map(({ code }) => code))
+  const listed = new Set<string>(answered.map(({ code }) => code))
   const internal = [...REQUESTS, ...NODE].flatMap((one) =>
     Object.keys(one).filter((code) => one[code]?.isInternal && !listed.has(code))
   )
@@ -209,8 +209,16 @@ function explain(tables: readonly Table[], omitted: RegExp): { code: string; tex
 }
 
 function textOf({ means, advice, retry }: Explanation, omitted: RegExp): string {
-  const meaning = means.replace(omitted, '').replace('; details:', '. Details:')
-  return [sentence(meaning), advice, retry && 'A retry may help.'].filter(Boolean).join(' ')
+  const shown = means.replace(omitted, '')
+  const [whole = '', details] = /; details: ([^.]*)/.exec(shown) ?? []
+  return [
+    sentence(shown.replace(whole, '')),
+    advice,
+    retry && 'A retry may help.',
+    details && `Details: ${details}.`
+  ]
+    .filter(Boolean)
+    .join(' ')
 }
 
 /** A link to a code that several sections have leads to the first. */
