@@ -16,7 +16,9 @@ interface Excerpt {
 
 /** By the name of the suite, which stands in the comment above the table. */
 export const EXCERPTS: Readonly<Record<string, Excerpt>> = {
-  'round-trips': {},
+  'round-trips': {
+    columns: ['halley', 'hyperdht', 'halley, 5 % of loss', 'hyperdht, 5 % of loss']
+  },
   hyperswarm: {},
   dht: {
     rows: /^[\w-]+$/,

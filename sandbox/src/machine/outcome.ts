@@ -23,48 +23,40 @@ export type EventType =
 export const SANDBOX_ERRORS = {
   INSTRUCTIONS_EXCEEDED: {
     means:
-      'a handler executed more bytecode instructions than its limit allows; details: limit, used, allowed',
-    advice:
-      'Measure the event with `halley try`, and split its work. Deployed code already has the highest [limit](limits.md#calls-and-handlers), unless `static limits` or a flag lowers it. For other code, an operator can raise `--max-instructions`.'
+      'a handler executed more bytecode instructions than its [limit](limits.md#calls-and-handlers) allows; details: limit, used, allowed',
+    advice: 'Measure the event with `halley try`, and split its work.'
   },
   STEPS_EXCEEDED: {
     means:
-      'built-in functions did more work for a handler than its limit allows; details: limit, used, allowed',
-    advice: 'Work on less data in one event.'
+      'built-in functions did more work for a handler than its limit allows; details: limit, used, allowed'
   },
   MEMORY_EXCEEDED: {
     means:
-      'a handler needed more memory than its limit allows; details: limit, used, allowed (bytes)',
-    advice:
-      'Keep less data in memory at once; the state and the arguments do not count. Deployed code already has the highest [limit](limits.md#calls-and-handlers), unless `static limits` or a flag lowers it. For other code, an operator can raise `--max-memory`.'
+      'a handler needed more memory than its [limit](limits.md#calls-and-handlers) allows; details: limit, used, allowed (bytes)',
+    advice: 'Keep less data in memory at once.'
   },
   STACK_EXCEEDED: {
     means:
-      'functions of the object called each other too deeply; details: limit, used, allowed (bytes)',
-    advice: 'Use a loop instead of the recursion.'
+      'functions of the object called each other too deeply; details: limit, used, allowed (bytes)'
   },
   STATE_TOO_LARGE: {
     means:
-      'the state, `local` or the reply is larger than the limit; details: limit, used, allowed (bytes)',
+      'the state, `local` or the reply is larger than the [limit](limits.md#calls-and-handlers); details: limit, used, allowed (bytes)',
     advice:
-      'Spread what grows over several objects. An ordered object can also move it into [rows](../build/rows.md), a part in each event. Deployed code already has the highest [limit](limits.md#calls-and-handlers), unless `static limits` or a flag lowers it. For other code, an operator can raise `--max-state`. A full object can still be read, shrunk, merged and given new code, and a get may return twice the size of the state. If that code adds a field, its `onUpgrade` has to make room.'
+      'Spread what grows over several objects, or move it into [rows](../build/rows.md). A full object can still be read, shrunk, merged and given new code. If that code adds a field, its `onUpgrade` has to make room.'
   },
   HANDLER_THREW: {
     means:
       'a handler threw an error other than a `Refusal`, or a class left a rejected promise unhandled; details: handler, file (in a bundle), line, column, thrown (its code), thrownMessage, and `whose: "new"` if it was the new code of a deploy',
-    advice:
-      'Correct the object. `halley try FILE` runs the handler without a network. `thrown` is set only for a code of at most 64 capitals, digits and underscores.'
+    advice: '`halley try FILE` runs the handler without a network.'
   },
   CODE_INVALID: {
     means:
-      'the code does not load: it is not a module whose default export is a plain object, or it is too large, or it cannot take over a value that is not an object; details: line, column',
-    advice: 'Correct the object. `halley try FILE` shows the same error.'
+      'the code does not load: it is not a module whose default export is a plain object, or it is too large, or it cannot take over a value that is not an object; details: line, column'
   },
   VALUE_INVALID: {
     means:
-      'a handler left or returned something that cannot be stored, changed a static field or a module’s variable, or dropped a field without `delete`',
-    advice:
-      'Use null, booleans, numbers, strings, bigints, Uint8Array, Date, arrays, plain objects, Map and Set. The message names the place.'
+      'a handler left or returned something that cannot be stored, changed a static field or a module’s variable, or dropped a field without `delete`'
   },
   WALL_CLOCK_EXCEEDED: {
     means: 'a worker thread did not answer in time and was replaced',
@@ -76,20 +68,18 @@ export const SANDBOX_ERRORS = {
       'Await only promises of `comet`. In a cancelled run, let `comet.signal` reject the promise.'
   },
   CHAIN_LOST: {
-    means: 'the worker thread of a handler that waited for an answer was lost',
-    advice: 'Try again.'
+    means: 'the worker thread of a handler that waited for an answer was lost'
   },
   BUSY: {
     means: 'too many handlers are waiting for a worker thread',
-    advice: 'If it lasts and the machine has idle cores, raise `--workers`.'
+    advice: 'If the machine has idle cores, raise `--workers`.'
   },
   CLOSED: {
-    means: 'the sandbox was closed',
-    advice: 'Ask another node: this one is stopping.'
+    means: 'the sandbox was closed'
   },
   SANDBOX_FAULT: {
     means: 'the interpreter or a worker thread failed',
-    advice: 'Try again. If the same handler causes it again, please report it.'
+    advice: 'If the same handler causes it again, please report it.'
   }
 } as const
 

@@ -9,35 +9,30 @@ export const BITTORRENT_ERRORS = {
   SWARM_BUSY: {
     means:
       'too many announcements or lookups of swarms are in progress, or the swarm is over its budget; details: allowed, or key and cause',
-    advice: 'BitTorrent clients retry automatically.',
     retry: true
   },
   SWARM_REFUSED: {
     means:
       'the object of the swarm refused the request, failed, or did not answer with peers; details: key, cause',
-    advice:
-      '`cause` is the error code of the object. Correct the object given with `--tracker-object`.'
+    advice: 'The detail `cause` is the error code of the object.'
   },
   SWARM_UNREACHABLE: {
     means: 'too few of the nodes that hold the swarm answered; details: key, cause',
-    advice: '`cause` is the error code of the request: do what it says.',
+    advice: 'The detail `cause` is the error code of the request.',
     retry: true
   },
   UNKNOWN: {
     means: 'only as the `cause` of another error: a fault of the node',
-    advice: 'The log of the node says more. Please report it.'
+    advice: 'Please report it, with the log of the node.'
   },
   TRACKER_REFUSED: {
-    means: 'a tracker refuses the request of a client',
-    advice: 'The message says why, and is sent to the client.'
+    means: 'a tracker refuses the request of a client'
   },
   PORT_IN_USE: {
-    means: 'another process listens on the BitTorrent address; details: address',
-    advice: 'Choose another port with `--bittorrent` or `--tracker`.'
+    means: 'another process listens on the BitTorrent address; details: address'
   },
   LISTEN_FAILED: {
-    means: 'the BitTorrent address cannot be listened on; details: address',
-    advice: 'Choose an address of this machine, and a port that this user may bind.'
+    means: 'the BitTorrent address cannot be listened on; details: address'
   }
 } as const
 

@@ -8,16 +8,14 @@ import { type ClientResponse, CodedError, type Failure } from '@halley/model'
  */
 export const LIBRARY_ERRORS = {
   FOLDER_UNUSABLE: {
-    means: 'the data folder cannot be created',
-    advice: 'The message says why. Name another folder with `--data`.'
+    means: 'the data folder cannot be created'
   },
   ENOTCONN: {
-    means: '`swarm.open` was given an id that is not in `swarm.peers`',
-    advice: 'Wait for the event `peer`.'
+    means: '`swarm.open` was given an id that is not in `swarm.peers`'
   },
   ECONNREFUSED: {
     means: 'a peer refuses a further socket',
-    advice: 'The message says why. Usually its swarm needs a listener for the event `socket`.'
+    advice: 'Usually its swarm needs a listener for the event `socket`.'
   },
   ECONNRESET: {
     means: 'a socket of `topics.join` was cut, or its peer has left or closed it before the end',
@@ -27,17 +25,15 @@ export const LIBRARY_ERRORS = {
     means:
       'a node that was to leave permanently has stopped, but no other node has taken some of its copies or places in groups; details: left',
     advice:
-      'Keep its data folder. Start it again, and let it leave while at least N other nodes are up and have room. A node gives up when nothing has moved for a minute, or for 4 s with fewer than N other homes. A node that is only stopping gives up after 10 s, and only logs it.'
+      'Keep its data folder. Start it again, and let it leave while at least N other nodes are up and have room. A node gives up when nothing has moved for a minute.'
   },
   PLACEMENT_INVALID: {
     means:
-      '`placement` is neither `xor` nor `ring`, or an option of rings is wrong or used without one, or a visiting node is to run in a ring or on a folder with objects',
-    advice: 'The message says what is allowed.'
+      '`placement` is neither `xor` nor `ring`, or an option of rings is wrong or used without one, or a visiting node is to run in a ring or on a folder with objects'
   },
   PLACEMENT_MISMATCH: {
     means:
-      'the data folder belongs to a member of a ring, or to a ring with another number of partitions',
-    advice: 'Start the node with the placement that it had, or with another folder.'
+      'the data folder belongs to a member of a ring, or to a ring with another number of partitions'
   },
   NODE_EXPOSED: {
     means:
@@ -51,8 +47,7 @@ export const LIBRARY_ERRORS = {
   },
   CLUSTER_INVALID: {
     means:
-      'the name of the cluster is empty, too long or not printable, or a secret is empty or not a string',
-    advice: 'The message says what is allowed.'
+      'the name of the cluster is empty, too long or not printable, or a secret is empty or not a string'
   },
   PROVIDER_INVALID: {
     means:
@@ -65,53 +60,46 @@ export const LIBRARY_ERRORS = {
     advice: '[Destinations](../build/outbox.md#destinations) has an example.'
   },
   TUNING_INVALID: {
-    means: 'an option in `tuning` is unknown or out of bounds',
-    advice: '[Tuning](tuning.md) lists them.'
+    means: 'an option in [`tuning`](tuning.md) is unknown or out of bounds'
   },
   OPERATOR_KEY_INVALID: {
-    means: 'a key is not an operator key',
-    advice: '`halley keygen FILE` makes one, and prints the public key.'
+    means: 'a key is not an operator key'
   },
   CLASS_UNKNOWN: {
     means: 'no class has this name, or it has no such version',
-    advice: '`halley class list` names the classes, and `halley deploy FILE` adds one.'
+    advice: '`halley class list` names the classes.'
   },
   NOT_OWNER: {
     means:
-      'only the [creator](../operate/trust.md#the-creator) of a class, an instance, the list of releases or a single object with an owner may do this, and the request lacks its key or comes from another node; details: owner (the key), or creator (the node)',
-    advice:
-      'Name the key with `--owner-key`, or use the creator’s node. Or deploy under another name.'
+      'only the [creator](../operate/trust.md#the-creator) may do this, and the request lacks its key or comes from another node; details: owner (the key), or creator (the node)',
+    advice: 'Name the key with `--owner-key`, or use the creator’s node.'
   },
   RELEASE_UNKNOWN: {
-    means: 'there is no earlier release, or the cluster has lost a file of a page',
-    advice: '`halley rollback --list` shows the releases. `halley deploy` uploads what is missing.'
+    means: 'there is no earlier release, or the cluster has lost a file of a page'
   },
   METHOD_UNKNOWN: {
-    means: 'the class has no public method of this name',
-    advice: '`halley class status NAME` lists its methods.'
+    means: 'the class has no public method of this name'
   },
   ARGUMENTS_INVALID: {
     means: 'the arguments do not fit the parameters of the method, which did not run',
-    advice:
-      'The message names the argument. An object may have only the properties of its declared type.'
+    advice: 'An object may have only the properties of its declared type.'
   },
   METHOD_THREW: {
     means:
       'a method threw an error without a `code`, and changed nothing; an error that has one keeps it',
-    advice: 'The message is that of the error. `halley logs CLASS/ID` shows where it was thrown.'
+    advice: '`halley logs CLASS/ID` shows where it was thrown.'
   },
   RUN_UNKNOWN: {
     means: 'the workflow has no run with this id: it was never started, or has expired',
     advice:
-      'Check the id, and start the run before you signal it. A run that a method starts appears a moment later, so a handle waits a second for it, and `result()` ten.'
+      'A run that a method starts appears a moment later, so a handle waits a second for it, and `result()` ten.'
   },
   RUN_FORBIDDEN: {
     means: 'the workflow does not let this caller start, signal, follow or cancel the run',
     advice: 'Export a function [`allow`](../build/workflows.md#who-may-do-what) from the workflow.'
   },
   RUN_ENDED: {
-    means: 'the run has completed or was cancelled, and takes no signals',
-    advice: 'Its status has the result.'
+    means: 'the run has completed or was cancelled, and takes no signals'
   },
   RUN_EXISTS: {
     means:
@@ -121,8 +109,7 @@ export const LIBRARY_ERRORS = {
   },
   RUN_CANCELLED: {
     means:
-      'the run was cancelled. Its steps throw this, except in cleanup, and its result rejects with it',
-    advice: 'The message has the reason.'
+      'the run was cancelled. Its steps throw this, except in cleanup, and its result rejects with it'
   },
   CLEANUP_ABANDONED: {
     means:
@@ -137,8 +124,7 @@ export const LIBRARY_ERRORS = {
       'The status lists the request under `unanswered`. Ask its destination whether it took effect. An aborted request counts too, but not a `GET`, `HEAD` or `OPTIONS`.'
   },
   RUN_NOT_FAILED: {
-    means: 'only a run that has failed can be resumed, or a cancelled one with a `cleanupError`',
-    advice: 'Its status says what it is waiting for.'
+    means: 'only a run that has failed can be resumed, or a cancelled one with a `cleanupError`'
   },
   WORKFLOW_THREW: {
     means:
@@ -150,24 +136,21 @@ export const LIBRARY_ERRORS = {
     means:
       'the code does not begin the steps that the journal of the run has, or the run has begun under [other rules](../../CHANGELOG.md#moving-a-workflow); nothing was sent',
     advice:
-      'Deploy code that repeats those steps and resume the run, or cancel it. The steps, including those of a `finally` block, need the same order, arguments, URLs and bodies. Headers and unfinished sleeps may change. A refused `resume()` changes nothing.'
+      'Deploy code that repeats those steps and resume the run, or cancel it. The steps need the same order, arguments, URLs and bodies, but headers and unfinished sleeps may change.'
   },
   JOURNAL_FULL: {
     means: 'the journal of a run has reached its limit, so the run has failed',
     advice: 'Let a long loop call [`comet.restart`](../build/workflows.md#runs-without-end).'
   },
   SIGNALS_FULL: {
-    means: 'too many signals are waiting for the run to receive them',
-    advice: 'Send it again when the run has caught up.'
+    means: 'too many signals are waiting for the run to receive them'
   },
   STEPS_PENDING: {
-    means: 'a run waits for too many steps at once, or too many runs wait for one',
-    advice: 'Start the steps in batches, and await each batch.'
+    means: 'a run waits for too many steps at once, or too many runs wait for one'
   },
   CODE_TOO_LARGE: {
     means: 'the code of the object is larger than the limit; details: used, allowed (bytes)',
-    advice:
-      'Import smaller packages, or keep data out of the code. A class in a private cluster may have 4 MiB, and other code 1 MiB (`--max-code`).'
+    advice: 'Import smaller packages, or keep data out of the code.'
   }
 } as const
 

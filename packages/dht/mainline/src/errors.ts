@@ -4,24 +4,20 @@ import { CodedError } from '@halley/model'
 /** docs/reference/errors.md is generated from this table. */
 export const MAINLINE_ERRORS = {
   BENCODE_INVALID: {
-    means: 'the bytes are not valid bencode; details: at (offset)',
-    advice: 'Correct the program that sent them.'
+    means: 'the bytes are not valid bencode; details: at (offset)'
   },
   BENCODE_TOO_DEEP: {
-    means: 'lists and dictionaries are nested too deeply; details: at, allowed',
-    advice: 'Correct the program that sent them.'
+    means: 'lists and dictionaries are nested too deeply; details: at, allowed'
   },
   ADDRESS_INVALID: {
-    means: 'an address is not a valid HOST:PORT; details: address',
-    advice: 'Write it like `0.0.0.0:6881` or `[::]:6881`.'
+    means: 'an address is not a valid HOST:PORT; details: address'
   },
   INFO_HASH_INVALID: {
     means: 'an info-hash is neither 20 bytes nor 40 hexadecimal digits',
     advice: 'For a torrent of version 2, take the first 20 bytes of its hash.'
   },
   MAINLINE_CLOSED: {
-    means: 'the client of Mainline has been closed',
-    advice: 'Create another one.'
+    means: 'the client of Mainline has been closed'
   },
   MAINLINE_UNREACHABLE: {
     means: 'no node of the Mainline DHT answers',

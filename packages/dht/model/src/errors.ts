@@ -5,22 +5,19 @@ import type { FailureCode } from './requests/failure.ts'
 /** docs/reference/errors.md is generated from this table. */
 export const MODEL_ERRORS = {
   KEY_INVALID: {
-    means: 'the key is empty, too long, or has characters that are not allowed in keys',
-    advice: 'The message says what is allowed.'
+    means: 'the key is empty, too long, or has characters that are not allowed in keys'
   },
   VALUE_INVALID: {
     means:
       'the value has something that cannot be stored, or its JSON would be read differently than it is written',
-    advice:
-      'Use null, booleans, numbers, strings, bigints, Uint8Array, Date, arrays, plain objects, Map and Set. The message says what is wrong, and where.'
+    advice: '[Values](../build/objects/values.md) lists what can be stored.'
   },
   QUORUM_INVALID: {
-    means: 'N, R or W is out of bounds, or R or W is larger than N',
-    advice: 'The message says what is allowed.'
+    means: 'N, R or W is out of bounds, or R or W is larger than N'
   },
   CONTEXT_INVALID: {
     means: 'the context does not come from a response for this key',
-    advice: 'Pass on the context of a get or put of the same key, unchanged.'
+    advice: 'Pass it on unchanged.'
   },
   DURATION_INVALID: {
     means: 'a duration cannot be read, or is too short or too long',

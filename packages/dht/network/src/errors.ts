@@ -11,28 +11,23 @@ import { CodedError } from '@halley/model'
 /** docs/reference/errors.md is generated from this table. */
 export const NETWORK_ERRORS = {
   PORT_IN_USE: {
-    means: 'another process listens on the address for other nodes; details: address',
-    advice: 'Choose another port with `--listen`, or stop the other process.'
+    means: 'another process listens on the address; details: address'
   },
   LISTEN_FAILED: {
-    means: 'the address for other nodes cannot be listened on; details: address',
-    advice: 'Choose an address of this machine, and a port that this user may bind.'
+    means: 'the node cannot listen on the address; details: address'
   },
   BAD_MULTIADDR: {
     means:
       'an address is not a multiaddr, or no transport of the node can use it; details: address',
-    advice:
-      'Write it like `/ip4/10.0.0.1/tcp/4001` or `/dns4/example.org/tcp/443/wss`, with `/p2p/…` at the end for a node to join.'
+    advice: 'Write it like `/ip4/10.0.0.1/tcp/4001`.'
   },
   BAD_OPTION: {
     means:
-      'an option of the network is out of bounds, or a transport or a service cannot be used; details: option, value',
-    advice: 'The message says what is allowed.'
+      'an option of the network is out of bounds, or a transport or a service cannot be used; details: option, value'
   },
   SERVICE_FAILED: {
     means:
-      'a libp2p service of the program threw while the node started or stopped; details: service',
-    advice: 'The message names the service and its error. The node has closed everything.'
+      'a libp2p service of the program threw while the node started or stopped; details: service'
   },
   IDENTITY_INVALID: {
     means:
@@ -40,41 +35,36 @@ export const NETWORK_ERRORS = {
     advice: 'Restore `identity.key` from a backup. Without it the node is a new one.'
   },
   IDENTITY_FILE: {
-    means: '`identity.key` in the data folder cannot be read or written; details: path',
-    advice: 'Give the node’s user permission to read and write it.'
+    means: '`identity.key` in the data folder cannot be read or written; details: path'
   },
   // Failures of connections. The node handles them itself: no call fails with these codes.
   FRAME_TOO_LARGE: {
     means: 'a message is larger than may be sent; details: announced, limit',
-    advice: 'Nothing: the node drops the message.'
+    isInternal: true
   },
   FRAME_TRUNCATED: {
     means: 'another node ended its stream in the middle of a message; details: got, wanted',
-    advice: 'Nothing: the node asks again.',
-    retry: true
+    isInternal: true
   },
   PROTOCOL_VIOLATED: {
     means:
       'another node sent an invalid message, or one that could not be handled; details: peer, protocol',
-    advice: 'Nothing: the node closes that connection.'
+    isInternal: true
   },
   UNREACHABLE: {
     means: 'no address of another node answers, or none is known',
-    advice: '`halley peers` shows which nodes are connected.',
     retry: true
   },
   PROTOCOL_UNSUPPORTED: {
-    means: 'the other side is not a Halley node, or its version is too old or too new',
-    advice: 'Check the address that was given with `--bootstrap`.'
+    means: 'the other side is not a Halley node, or its version is too old or too new'
   },
   STREAM_LOST: {
     means: 'the connection to another node broke while it was in use',
-    advice: 'Nothing: the node asks again.',
-    retry: true
+    isInternal: true
   },
   STOPPED: {
     means: 'the network of the node was stopped',
-    advice: 'Nothing: the node is stopping.'
+    isInternal: true
   }
 } as const
 

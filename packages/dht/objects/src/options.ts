@@ -44,8 +44,8 @@ export interface ObjectsOptions {
    */
   readonly operations: number
   /**
-   * Network operations that the handlers of all objects of one owner may start per `operationsMs`.
-   * This is also the maximum burst.
+   * Network operations that the handlers of all objects of one account may start per
+   * `operationsMs`. This is also the maximum burst.
    */
   readonly ownerOperations: number
   /** Milliseconds in which an empty bucket of operations refills completely. */
@@ -77,10 +77,10 @@ export interface ObjectsOptions {
    * measured, whichever is more; 200: two cores.
    */
   readonly handlerPercent: number
-  /** Milliseconds after which a changed debt of an object or an owner is stored. */
+  /** Milliseconds after which a changed debt of an object or an account is stored. */
   readonly debtsMs: number
   /**
-   * An owner may put or delete one of its objects once in this many milliseconds, even if the
+   * An account may put or delete one of its objects once in this many milliseconds, even if the
    * object's budget or its own is used up.
    */
   readonly reserveEveryMs: number

@@ -121,8 +121,8 @@ const DEFAULTS = {
 
   // ── this node's copies (replica/) ──
   /**
-   * Bytes that the objects of one owning node (through which they were put) may take up at this
-   * node. Writes beyond that are refused.
+   * Bytes that the objects of one account may take up at this node. Writes beyond that are
+   * refused.
    */
   ownerStorageBytes: TUNING_OPTIONS.ownerStorageBytes.default as number,
   /** Bytes that all objects may take up at this node. Writes beyond that are refused. */

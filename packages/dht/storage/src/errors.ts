@@ -6,38 +6,37 @@ import { CodedError } from '@halley/model'
 export const STORAGE_ERRORS = {
   KEY_EMPTY: {
     means: 'a key of the database has no bytes',
-    advice: 'Please report it: the node should have checked the key.'
+    isInternal: true
   },
   KEY_TOO_LONG: {
     means: 'a key of the database is longer than the limit; details: length, max (bytes)',
-    advice: 'Please report it: the node should have checked the key.'
+    isInternal: true
   },
   VALUE_TOO_LARGE: {
     means: 'a value of the database is longer than the limit; details: length, max (bytes)',
-    advice: 'Please report it: the node should have checked the size.'
+    isInternal: true
   },
   BATCH_TOO_LARGE: {
     means: 'one write has too many changes or bytes; details: length, max',
-    advice: 'Please report it: the node should have split the write.'
+    isInternal: true
   },
   QUEUE_FULL: {
     means: 'too much data is waiting to be written; details: waiting, max (bytes)',
-    advice: 'Wait a moment. If it persists, the disk is too slow for the load.',
+    advice: 'If it persists, the disk is too slow for the load.',
     retry: true
   },
   DISK_FULL: {
     means: 'the disk is full, and no part of the write was stored',
-    advice: 'Free some space: the node then resumes writing.',
+    advice: 'The node resumes writing when there is space.',
     retry: true
   },
   WRITE_FAILED: {
     means: 'the disk failed or is read-only, and the node writes nothing until it works again',
-    advice: 'Check the disk: the node then resumes writing. If it does not, restart it.',
+    advice: 'If the node does not resume by itself, restart it.',
     retry: true
   },
   COMPACTION_REFUSED: {
     means: 'the database cannot be compacted now, and is unchanged',
-    advice: 'The message says why.',
     retry: true
   },
   CORRUPT_VALUE: {
@@ -47,15 +46,13 @@ export const STORAGE_ERRORS = {
   },
   CLOSED: {
     means: 'the storage was closed',
-    advice: 'Nothing: the node is stopping.'
+    isInternal: true
   },
   NOT_A_FOLDER: {
-    means: 'the data folder is something else, such as a file',
-    advice: 'Name a folder with `--data`.'
+    means: 'the data folder is something else, such as a file'
   },
   NO_PERMISSION: {
-    means: 'this user may not read and write the data folder',
-    advice: 'Give the node’s user permission to read and write it.'
+    means: 'this user may not read and write the data folder'
   },
   NOT_A_DATABASE: {
     means: '`halley.mdb` in the data folder is not a Halley database',
@@ -81,20 +78,16 @@ export const STORAGE_ERRORS = {
     advice: 'Let that version hand everything over (`halley leave`), or begin with an empty folder.'
   },
   FOLDER_IN_USE: {
-    means: 'another process uses the folder of a node or of a backup; details: pid, if it is known',
-    advice: 'Wait for that process, stop it, or name another folder.'
+    means: 'another process uses the folder of a node or of a backup; details: pid, if it is known'
   },
   FOLDER_OF_ANOTHER_NODE: {
-    means: 'the data folder belongs to another node; details: owner, expected',
-    advice: 'Put back the `identity.key` that belongs to it, or name another folder.'
+    means: 'the data folder belongs to another node; details: owner, expected'
   },
   FOREIGN_LOG: {
-    means: '`halley.log` in the data folder does not belong to its database; details: log',
-    advice: 'Put back the log that belongs to the database, or remove this one.'
+    means: '`halley.log` in the data folder does not belong to its database; details: log'
   },
   OPEN_FAILED: {
-    means: 'the database cannot be opened',
-    advice: 'The message says why.'
+    means: 'the database cannot be opened'
   }
 } as const
 

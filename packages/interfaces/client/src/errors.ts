@@ -10,32 +10,27 @@ import type { Failed } from '@halley/aso/recovery'
 export const CLIENT_ERRORS = {
   ANSWER_INVALID: {
     means: 'the gateway sent a response that no node would send',
-    advice:
-      'Check that `nodes` names Halley nodes, and that no proxy changes their responses. Only this request fails, and a watch continues.'
+    advice: 'Check `nodes`, and that no proxy changes the responses.'
   },
   CRYPTO_MISSING: {
-    means: 'the page is on plain HTTP, where browsers do not encrypt or decrypt private values',
-    advice: 'Serve the page over HTTPS, or from localhost.'
+    means: 'the page is on plain HTTP, where browsers do not encrypt or decrypt private values'
   },
   DECRYPTION_FAILED: {
     means:
       'the value of an owned key is [encrypted](../build/owned.md#private-values), and the `secret` is missing or wrong',
     advice:
-      'Pass the secret that the value was put with. A get fails only if the secret does not open the entries of the owner, or opens nothing.'
+      'A get fails only if the secret does not open the entries of the owner, or opens nothing.'
   },
   JWT_UNAVAILABLE: {
     means: 'the function `jwt` has failed, so watches and joins wait until it works again',
-    advice:
-      'Let the user sign in again. While nobody is signed in, the function should return nothing.'
+    advice: 'While nobody is signed in, the function should return nothing.'
   },
   NODE_UNREACHABLE: {
-    means: 'none of the nodes that the client knows answers; details: node',
-    advice: 'Check that the addresses in `nodes` are right, and that a node runs there.'
+    means: 'none of the nodes that the client knows answers; details: node'
   },
   SECRET_INVALID: {
     means:
-      'the text given to `createUser` is not the secret of a user, or a `secret` is not from `createSecret`',
-    advice: 'Keep the secret as it is, or make a new one.'
+      'the text given to `createUser` is not the secret of a user, or a `secret` is not from `createSecret`'
   },
   STEPPED_BACK: {
     means:

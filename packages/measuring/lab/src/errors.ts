@@ -5,40 +5,34 @@ import { CodedError } from '@halley/model'
 export const LAB_ERRORS = {
   DATA_INVALID: {
     means:
-      'a trace or a file of round trips is malformed, or does not fit its experiment; details: variant',
-    advice: 'The message names the file, and says what to change.'
+      'a trace or a file of round trips is malformed, or does not fit its experiment; details: variant'
   },
   DATA_UNREADABLE: {
     means: 'a file that an experiment names cannot be read; details: file',
     advice: 'Its path is relative to the experiment file.'
   },
   EXPECTATION_MISSED: {
-    means: 'an experiment ran, and a result is not what its file expects; details: missed, folder',
-    advice: '`report.html` in the folder shows each expectation beside its result.'
+    means: 'an experiment ran, and a result is not what its file expects; details: missed, folder'
   },
   FILE_UNWRITABLE: {
-    means: 'the folder for the results of an experiment cannot be made or written; details: folder',
-    advice: 'The message says why.'
+    means: 'the folder for the results of an experiment cannot be made or written; details: folder'
   },
   ROWS_MISSING: {
     means:
-      'measuring objects failed and returned no rows, or no row has a column that the file names; details: folder',
-    advice: 'See the warnings, and `failures.csv` in the folder.'
+      'measuring objects failed and returned no rows, or no row has a column that the file names; details: folder'
   },
   RESULTS_TAKEN: {
     means:
       'the folder is in use, has other files, or has results that are not of this experiment file, and nothing was changed; details: folder',
-    advice: 'Name another folder with `--out`, or pass `--replace` to discard those results.'
+    advice: 'Use `--out` or `--replace`.'
   },
   RESULTS_INVALID: {
     means:
-      'a folder has no complete results of `halley lab run`, or not the lookup that was asked for; details: folder',
-    advice: 'The message says what is missing.'
+      'a folder has no complete results of `halley lab run`, or not the lookup that was asked for; details: folder'
   },
   RUN_FAILED: {
     means: 'a run of an experiment failed; details: variant, seed',
-    advice:
-      'The message says why. The runs before it are kept: the same command resumes from there.'
+    advice: 'The same command resumes from there.'
   }
 } as const
 

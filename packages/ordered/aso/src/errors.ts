@@ -5,14 +5,11 @@ import { CodedError } from '@halley/model'
 export const SOURCE_ERRORS = {
   FILE_UNREADABLE: {
     means:
-      'a file is missing or cannot be read, or a folder cannot be made; details: file, or path of the folder',
-    advice: 'The message says why.'
+      'a file is missing or cannot be read, or a folder cannot be made; details: file, or path of the folder'
   },
   CODE_INVALID: {
     means:
-      'the file is not text, has a syntax error, imports what cannot be bundled, or has a class that cannot be stored; details: file, line, column',
-    advice:
-      'The message names the place. A single file without a class may only have types that can be erased, so no enum.'
+      'the file is not text, has a syntax error, imports what cannot be bundled, or has a class that cannot be stored; details: file, line, column'
   }
 } as const
 

@@ -11,46 +11,37 @@ export const CLI_ERRORS = {
   NODE_UNREACHABLE: {
     means:
       'nothing answers at the address given with `--node`, or only a proxy; details: node, status',
-    advice: 'Start a node with `halley start`, or name another one with `--node`.',
     retry: true
   },
   NOT_A_NODE: {
-    means: 'the server at that address is not a Halley node; details: status',
-    advice: 'Name the HTTP address of a node, as `halley start` prints it.'
+    means: 'the server at that address is not a Halley node; details: status'
   },
   FILE_INVALID: {
     means:
-      'a file given as an argument is too large, empty, cut off, or not text; details: file, line',
-    advice: 'The message says which. Save text as UTF-8.'
+      'a file given as an argument is too large, empty, cut off, or not text; details: file, line'
   },
   FILE_UNWRITABLE: {
-    means: 'a file cannot be written, such as that of `halley keygen`; details: file',
-    advice: 'The message says why.'
+    means: 'a file cannot be written, such as that of `halley keygen`; details: file'
   },
   NAME_TAKEN: {
     means:
-      'the folder that `halley init` or `halley cluster init` would make already exists, or `halley backup` [keeps what is in its folder](../operate/backup.md#reusing-a-folder); details: path',
-    advice: 'Choose another name.'
+      'the folder that `halley init` or `halley cluster init` would make already exists, or `halley backup` [keeps what is in its folder](../operate/backup.md#reusing-a-folder); details: path'
   },
   INSTALL_FAILED: {
     means:
-      'npm could not install the packages of the project that `halley init` made, or copy Halley into it; details: folder',
-    advice: 'Run the npm command that the message names in that folder: it says why.',
+      '`halley init` has made the project, but npm could not install its packages; details: folder',
     retry: true
   },
   BUILD_FAILED: {
     means:
-      'the command that builds the page of a project has failed, and nothing was deployed; details: command',
-    advice: 'Its output says why.'
+      'the command that builds the page of a project has failed, and nothing was deployed; details: command'
   },
   COMMANDS_FAILED: {
     means:
-      'commands that were sent to `halley dev` by a script failed, or runs of `halley run resume --all` did not continue; details: failed',
-    advice: 'The lines before this one say which, and why.'
+      'commands that were sent to `halley dev` by a script failed, or runs of `halley run resume --all` did not continue; details: failed'
   },
   CHILD_FAILED: {
     means: 'a node of `halley demo` did not start',
-    advice: 'The message says why.',
     retry: true
   },
   INTERRUPTED: {
@@ -63,48 +54,44 @@ export const CLI_ERRORS = {
   NETWORK_SILENT: {
     means:
       'no node answered at the address where `halley lab crawl` was to start; details: bootstrap',
-    advice: 'Check the address, and whether the node is up and can be reached from here.',
     retry: true
   },
   OBJECT_FOREIGN: {
     means:
-      'a key given to `halley lab watch` holds another object, and nothing was changed; details: key',
-    advice: 'Choose another key.'
+      'a key given to `halley lab watch` holds another object, and nothing was changed; details: key'
   },
   EXPORT_INCOMPLETE: {
     means:
       '`halley export` has written what it found, but objects may be missing, because nodes did not answer, copies could not be read, or its own check failed; details: objects, silent, unread',
     advice:
-      'Start the nodes that are down, and export again. Nodes without a secret answer only if they were started with `--allow-export`. The previous file is kept, and the result is in `FILE.incomplete`, whose import fails at its end. Fewer than W silent nodes only give a warning, because only objects with a lower W can be missing. The export is checked against the keys of the node that was asked, so outside a ring it cannot notice the absence of nodes that this node does not know. The consistent snapshot is lost if the command is stopped for ten minutes, four other snapshots begin, or the former values of one event do not fit into its log entry. `halley backup` then warns, and its restore ends with `IMPORT_INCOMPLETE`.',
+      'The previous file is kept, and the result is in `FILE.incomplete`. Start the nodes that are down, and export again. Nodes without a secret answer only if they have `--allow-export`. Outside a ring, an export cannot notice the absence of nodes that the asked node does not know. The consistent snapshot is lost if the command is stopped for ten minutes, four other snapshots begin, or the former values of one event do not fit into its log entry.',
     retry: true
   },
   IMPORT_INCOMPLETE: {
     means:
       '`halley import` or `restore` has stored what was there, but data may be missing, or revisions too low; details: imported',
     advice:
-      'The message says what. Use a backup of all nodes, or a complete export. The causes are a missing group, copies that may lag, N missing nodes, messages that may be lost, and [revisions](../operate/backup.md#revisions) that stay lower than at the source.'
+      'The message names the cause, such as a missing group or [revisions](../operate/backup.md#revisions) that stay lower than at the source. Use a backup of all nodes, or a complete export.'
   },
   LOAD_INCOMPLETE: {
     means:
       '`halley call --each` has read its whole file, but calls were refused, or may not have run; details: called, skipped, refused, unknown',
     advice:
-      'The lines before this one say which. Correct those records, and repeat the command. A call whose response was lost is retried with its id. After ten minutes the cluster may have forgotten whether it ran, so the command repeats it only with `--repeat-unknown`.'
+      'Correct those records, and repeat the command. After ten minutes the cluster may have forgotten whether a call ran, so the command repeats such a call only with `--repeat-unknown`.'
   },
   UPGRADE_FAILED: {
     means:
       '`halley class status` has found instances whose upgrade failed, or `halley deploy --dry-run` some for which it would, or which an index would lose; details: outdated, unindexed',
-    advice: 'They keep working with their version. Deploy a fix, or roll back.'
+    advice: 'They keep working with their version.'
   },
   INSTANCES_INCOMPLETE: {
     means:
       '`halley class status`, `class instances` or `deploy --dry-run` may have missed instances, because nodes did not answer; details: silent',
-    advice: 'Start the nodes that are down, and ask again.',
     retry: true
   },
   KEY_ABSENT: {
     means:
-      'a key that `halley import` or `halley restore` was to bring back is not there; details: key',
-    advice: 'Check its spelling, or try an older backup.'
+      'a key that `halley import` or `halley restore` was to bring back is not there; details: key'
   },
   SAVE_ABSENT: {
     means: '`halley undo` has found no save of this cluster in its folder',
@@ -123,22 +110,19 @@ export const CLI_ERRORS = {
   NOT_SERVING: {
     means:
       'requests would fail now, for all keys or for some, says `halley health --check`; details: reasons',
-    advice: '`halley health` says what to do.',
     retry: true
   },
   STOP_UNSAFE: {
     means:
       'no further node may be stopped now, says `halley health --before-stop`; details: reasons',
-    advice: 'Wait until the copies are repaired, and ask again. The message says what is missing.',
     retry: true
   },
   APPLICATION_FAILED: {
-    means: 'the application of `halley serve` could not start',
-    advice: 'The message names the address or the file that is wrong.'
+    means: 'the application of `halley serve` could not start'
   },
   STOP_SLOW: {
     means: 'a node did not stop in time, and its process was ended',
-    advice: 'No acknowledged write is lost. If it happens again, check whether the disk is slow.'
+    advice: 'No acknowledged write is lost.'
   }
 } as const
 

@@ -213,8 +213,7 @@ function textOf({ means, advice, retry }: Explanation, omitted: RegExp): string 
   const [whole = '', details] = /; details: ([^.]*)/.exec(shown) ?? []
   return [
     sentence(shown.replace(whole, '')),
-    advice,
-    retry && 'A retry may help.',
+    advice ?? (retry && 'A retry may help.'),
     details && `Details: ${details}.`
   ]
     .filter(Boolean)

@@ -4,13 +4,9 @@
 
 import { posix } from 'node:path'
 import { RIGHTS } from '../../../../packages/interfaces/gateway/src/access/tokens.ts'
-import { STATUSES } from '../../../../packages/interfaces/gateway/src/errors/statuses.ts'
-import {
-  ERRORS_OF,
-  type RouteDescription
-} from '../../../../packages/interfaces/gateway/src/routes/description.ts'
+import type { RouteDescription } from '../../../../packages/interfaces/gateway/src/routes/description.ts'
 import type { Route } from '../gateway.ts'
-import { anchor, MADE, sentence, table } from './markdown.ts'
+import { MADE, sentence, table } from './markdown.ts'
 import { ROOMS_ON_A_WEBSOCKET } from './room-protocol.ts'
 
 const APPLICATION_ROUTES = 'docs/reference/http-api.md'
@@ -31,7 +27,7 @@ const REFUSED_HEADER = /,header,Refused/
 /**
  * @param lines the report's lines, which show what the routes accept and return
  * @returns the text of each page, by its path from the root of the repository
- * @throws Error if any of that, or an error code, is undocumented
+ * @throws Error if any of that is undocumented
  */
 export function httpApiPages(
   routes: readonly Route[],
@@ -46,10 +42,7 @@ export function httpApiPages(
     if (about.isForClass && (method !== 'POST' || path.endsWith('*'))) return []
     return about.isOrdered ? [] : [{ method, path, about }]
   })
-  const missing = [
-    ...lines.flatMap((line) => undescribed(line, routes)),
-    ...unexplainedCodes(described)
-  ]
+  const missing = lines.flatMap((line) => undescribed(line, routes))
   if (missing.length > 0)
     throw new Error(
       `add to the description beside the route, in packages/interfaces/gateway/src: ${missing.join(', ')}`
@@ -84,7 +77,7 @@ have the scope that the route names, if any, or a later one in the order ${RIGHT
 The scopes \`call:CLASS\` and \`owned\` allow only the routes that name them.
 
 - Each route under \`/v1/objects/{key}\` also exists under \`/v1/ordered/{key}\`, for ordered objects. There, responses have a
-  \`revision\`, there are no concurrent versions, and the errors of [an ordered object](#${groupId('an ordered object')}) may occur.
+  \`revision\`, and there are no concurrent versions.
 - In a path, \`{key}\` is the key of an object, and the other placeholders are names. A key or id is percent-encoded as UTF-8: \`a/b\` is \`a%2Fb\`.
 - A value that JSON cannot express is written as an object with one property, such as \`{"$bytes": "aGk="}\`: see [values.md](../build/objects/values.md).
 - A route under \`/v1\` refuses the parameters, properties and \`Halley-\` headers that are not listed here, so that a misspelt one is not ignored.
@@ -92,7 +85,7 @@ The scopes \`call:CLASS\` and \`owned\` allow only the routes that name them.
 - The routes of a run, except its watch, refuse \`Halley-Proof\`. A signed request calls a method of the run instead, such as \`/v1/classes/{workflow}/{id}/start\`.
 - A route responds with status 200 unless it lists other statuses.
 - Each path that takes GET also takes HEAD, except that of a watch.
-- An error is \`{ "error": { "code": …, "message": … } }\`: see [Errors](#errors).
+- An error is \`{ "error": { "code": …, "message": … } }\`. [Error codes](errors.md) has the status and the meaning of each code. A route lists only the errors that are particular to it.
 
 ${contents(routes)}
 
@@ -107,19 +100,6 @@ ${[...common.values()].map(itemOf).join('\n')}
 ${routes.map((route) => section(route, routes, common)).join('\n\n')}
 
 ${ROOMS_ON_A_WEBSOCKET}
-
-## Errors
-
-[errors.md](errors.md) has the status and the meaning of each code. Besides the errors that it lists,
-a route may return those of everything that it involves:
-
-${table(
-  ['errors of', 'codes'],
-  Object.entries(ERRORS_OF).map(([group, codes]) => [
-    `${anchor(groupId(group))}${group}`,
-    linked(codes)
-  ])
-)}
 `
 }
 
@@ -254,7 +234,7 @@ function section(
   const { does, errors = [], example = `http://127.0.0.1:7070${route.path}` } = route.about
   const parameters = withoutRepeats(route, routes, parametersOf, common)
   const answers = withoutRepeats(route, routes, answersOf)
-  const codes = errors.filter((one) => !(one in ERRORS_OF))
+
   return [
     `## ${titleOf(route)}`,
     route.about.right === 'none' ? does : `${does} Scope: ${scopeOf(route)}.`,
@@ -266,7 +246,7 @@ function section(
     ...list('Response', [
       ...answers.own.map(itemOf),
       ...linksItem('Shared', answers.links),
-      ...linksItem('[Errors](#errors)', codes.map(link))
+      ...linksItem('Errors', errors.map(link))
     ])
   ].join('\n\n')
 }
@@ -288,16 +268,8 @@ function rows(where: string, texts: Readonly<Record<string, string>> = {}): stri
   return Object.entries(texts).map(([name, text]) => [`\`${name}\``, where, sentence(text)])
 }
 
-function groupId(group: string): string {
-  return `errors-of-${group.replaceAll(' ', '-')}`
-}
-
 function link(code: string): string {
   return `[\`${code}\`](errors.md#${code})`
-}
-
-function linked(codes: readonly (keyof typeof STATUSES)[]): string {
-  return codes.map(link).join(', ')
 }
 
 /** Whatever a line of the report mentions that the route's description lacks. */
@@ -312,12 +284,4 @@ function undescribed(line: string, routes: readonly Route[]): string[] {
     (known) => known.toLowerCase() === name.toLowerCase()
   )
   return isKnown ? [] : [line]
-}
-
-function unexplainedCodes(routes: readonly Described[]): string[] {
-  const known = new Set<string>([
-    ...Object.values(ERRORS_OF).flat(),
-    ...routes.flatMap(({ about }) => about.errors ?? [])
-  ])
-  return Object.keys(STATUSES).filter((code) => !known.has(code))
 }

@@ -12,52 +12,49 @@ export const FAILURES = {
     means:
       'fewer than R of the nodes that hold the object answered, or those that answered cannot tell whether it exists; details: need, got, and if all homes have stopped: missing (how many), nodes (their ids), waitMs (the longest wait)',
     advice:
-      '`halley peers` shows which nodes are down. If all homes of the key are permanently lost, `halley recover` frees it. With `--strict`, only the homes of the object count. A node on its own is started with `--n 1 --r 1 --w 1`. A get with `ownCopy` (`--own-copy`) reads the copy of the node that is asked, which may be stale.'
+      '`halley peers` shows which nodes are down. If all homes of the key are permanently lost, `halley recover` frees it. Start a node that is alone with `--n 1 --r 1 --w 1`.'
   },
   OWN_COPY_UNAVAILABLE: {
     means:
       'a get with `ownCopy` cannot be answered by this node; the object may exist all the same; details: reason (`absent`: the node has no live copy; `changes`: the get would change the object)',
     advice:
-      'Ask another node, or get the object without `ownCopy` when enough nodes are up. With `ownCopy`, an `onGet` cannot call other nodes. It gets no `payload` and no `wait`, because it could not count wrong guesses of a password.'
+      'Ask another node. With `ownCopy`, an `onGet` cannot call other nodes, and gets no `payload`, because it could not count wrong guesses of a password.'
   },
   WRITE_QUORUM_UNMET: {
     means:
       'fewer than W nodes made a durable copy; the write may still become visible; details: need, got',
     advice:
-      'Do as for READ_QUORUM_UNMET. Get the object before you repeat a write that must not happen twice.'
+      '`halley peers` shows which nodes are down. Get the object before you repeat a write that must not happen twice.'
   },
   NO_REPLICA: {
     means:
       'no node that may coordinate the request can be reached, or the nodes do not agree yet on which one does',
-    advice: 'Wait a few seconds. If it persists, `halley peers` shows which nodes are down.'
+    advice: 'If it persists, `halley peers` shows which nodes are down.'
   },
   TIMEOUT: {
     means:
-      'no coordinator answered in time; a write may or may not have been made; details: allowed (milliseconds), tried. With the detail `outcome`: a retry was not carried out, because an earlier attempt may have been',
-    advice:
-      'Get the object before you repeat a write that must not happen twice. If it happens often, look for the slow node. If a silent coordinator may still write, the next one’s refusal arrives as `TIMEOUT`, or with `details.outcome`. The retry of an accepted get with `wait` on an always-writable object fails in this way, because the reply would go to the lost connection.'
+      'no coordinator answered in time. With the detail `outcome`, a retry was not carried out, because an earlier attempt may have been; details: allowed (milliseconds), tried',
+    advice: 'Get the object before you repeat a write that must not happen twice.'
   },
   BUSY: {
     means:
       'the node, or the object, has reached its limit of requests or handlers in flight; details: allowed, and sometimes retryAfterMs',
-    advice:
-      'Wait as long as `retryAfterMs` says, or a second. If it persists, add nodes or spread the load over more objects.'
+    advice: 'If it persists, add nodes or spread the load over more objects.'
   },
   STOPPING: {
-    means: 'the node is shutting down, or is leaving the ring',
-    advice: 'Ask another node.'
+    means: 'the node is shutting down, or is leaving the ring'
   },
   STORAGE_FAILED: {
     means:
       'the disk of the responsible node cannot be read or written, or the node was away for a long time and does not know yet whether its copy is valid; details: reason, an error code of the disk',
     advice:
-      'Check the free space and the health of the node’s disk. For an ordered object: the disks of its group are [full](../operate/failures.md#a-full-or-broken-disk), so only reads and deletions continue. Or the disk of this node refuses writes, and the group cannot elect a leader without it.'
+      'Check whether the disks are [full or broken](../operate/failures.md#a-full-or-broken-disk).'
   },
   CLOCK_OFF: {
     means:
       'the clock of the node differs by more than a minute from those of most nodes, so other nodes have to run the handlers, and to serve objects with lifetimes and timers; details: aheadMs',
     advice:
-      'Set the clock of the node, preferably with NTP. A node that cannot reach most others distrusts its clock for up to ten minutes after a jump that no peer has confirmed, and for up to a minute after its start if the only peer that has responded shows another time. It then trusts the clock again. With N = 1, timers wait until the clock of the only home is right, and without a cluster secret no other node can serve the object meanwhile.'
+      'Set the clock, preferably with NTP. A node that cannot reach most others also distrusts its clock, for up to ten minutes after a jump, or a minute after its start. With N = 1, timers wait until the clock of the only home is right.'
   },
   CLUSTER_MISMATCH: {
     means:
@@ -71,14 +68,12 @@ export const FAILURES = {
   },
   NOT_AN_INSTANCE: {
     means: 'an object that does not belong to the class is stored under the key `CLASS/ID`',
-    advice:
-      'Delete that object, or use another id. An object that had its key before the class was deployed keeps working by that key.'
+    advice: 'Delete that object, or use another id.'
   },
   METHOD_WRITES: {
     means:
       'an `onGet` or a method that is watched or read changes its object, or a query function sends, sets a timer or writes',
-    advice:
-      'Watch or read a method that only reads. Make changes in a call, a get, or with a message. An `onGet` can leave its changes out if `caller.watching` is true.'
+    advice: 'An `onGet` can leave its changes out if `caller.watching` is true.'
   },
   QUERY_MISPLACED: {
     means: 'a method or a handler has called `query`, `count` or `comet.queries`',
@@ -86,14 +81,12 @@ export const FAILURES = {
   },
   READ_UNSUPPORTED: {
     means:
-      'a constructor, an upgrade or a migration [reads another instance](../build/reads.md), one of the two classes is always-writable, or the cluster is open',
-    advice: 'The message says which. Read in a method of an ordered class, in a private cluster.'
+      'a constructor, an upgrade or a migration [reads another instance](../build/reads.md), one of the two classes is always-writable, or the cluster is open'
   },
   INSTANCE_UNREACHABLE: {
     means:
       'an instance that the method or the query function reads has not answered; nothing was changed',
-    advice:
-      'Try again. The message names the instance, and `halley health` the nodes that are down. A call waits at most 4 s for all its reads. Queued calls that need the same instance then fail at once.'
+    advice: '`halley health` names the nodes that are down.'
   },
   TOO_MANY_INSTANCES: {
     means: 'a client with the scope `call` creates instances too fast; details: retryAfterMs',
@@ -101,70 +94,59 @@ export const FAILURES = {
   },
   // rooms
   NOT_A_ROOM: {
-    means: 'the class does not extend `Room`, so its instances cannot be joined',
-    advice: 'Extend `Room` from `halley-dht/object`, and deploy the class again.'
+    means: 'the class does not extend `Room`, so its instances cannot be joined'
   },
   ROOM_FULL: {
     means: 'the room has as many connections as its class allows',
     advice: 'Join another instance, or raise `maxConnections` in `static roomOptions`.'
   },
   NOT_JOINED: {
-    means: 'the connection has left its room, or was lost; a call that fails with this has not run',
-    advice: 'Make the call again when the status of the room is `joined`.'
+    means: 'the connection has left its room, or was lost; a call that fails with this has not run'
   },
   DISCONNECTED: {
-    means: 'the class has ended the connection, or its instance was deleted',
-    advice:
-      'The message is the one that the class has given. The client does not join again by itself.'
+    means: 'the class has ended the connection, or its instance was deleted'
   },
   ROOMS_UNSUPPORTED: {
     means: 'the node was assembled without rooms',
-    advice: 'Use a node that `createNode` or the command line has started.'
+    isInternal: true
   },
   // ordered objects
   NO_MAJORITY: {
     means:
       'the group of an ordered object has no leader with a majority that the node can reach; details: group, allowed (milliseconds), and `outcome` if the request may still take effect',
     advice:
-      'Retry with the same `Idempotency-Key`, at any node. `halley health` names the members that are down: start them, and the group continues by itself.'
+      'Retry with the same `Idempotency-Key`. `halley health` names the members that are down.'
   },
   FOUNDER_UNREACHABLE: {
     means:
       'the cluster has no groups for ordered objects yet, and too few nodes are up to create them',
     advice:
-      'Start the other nodes, and retry. If half of the nodes, or the creating node, are permanently lost, `halley recover` [creates the groups](../internals/ordered.md#group-creation). Creating them takes a majority of the members of a ring, or in the overlay of the nodes that this node has met. It stops counting one that is gone only while it reaches most of the rest. A node that has lost its database cannot know whether groups exist, so it counts only if all nodes respond, including those whose ids are in its `--bootstrap`. If all nodes have lost their databases, the cluster begins empty.'
+      'Start the nodes that [the creation needs](../internals/ordered.md#group-creation). If they are permanently lost, `halley recover` creates the groups.'
   },
   ORDERED_UNSUPPORTED: {
     means:
-      'an ordered object uses `local`, calls to other objects, its own N, R and W, chosen copies, or a timer at each replica',
-    advice: 'The message names the alternative. Or keep the object among the always-writable ones.'
+      'an ordered object uses `local`, calls to other objects, its own N, R and W, chosen copies, or a timer at each replica'
   },
   ROWS_UNAVAILABLE: {
-    means: 'a handler of an always-writable object uses `comet.rows`',
-    advice: 'Deploy it with `--ordered`, or as a class that is ordered.'
+    means: 'a handler of an always-writable object uses `comet.rows`'
   },
   ROW_TOO_LARGE: {
-    means: 'the value of a row takes more than 64 KiB',
-    advice: 'Split it into several rows.'
+    means: 'the value of a row takes more than 64 KiB'
   },
   ROWS_EXCEEDED: {
     means: 'a handler read or wrote more rows than the limit allows',
-    advice:
-      'The message names the limit. Work a page at a time, and continue in another call or in a timer.'
+    advice: 'Work a page at a time, and continue in another call or in a timer.'
   },
   ROWS_FULL: {
-    means: 'the rows of an object would take more than 1 GiB; details: used, allowed (bytes)',
-    advice: 'Delete rows, or spread them over several objects.'
+    means: 'the rows of an object would take more than 1 GiB; details: used, allowed (bytes)'
   },
   // indexes
   INDEX_UNKNOWN: {
-    means: 'the class has no index of this name',
-    advice: 'The message names the indexes that it has.'
+    means: 'the class has no index of this name'
   },
   INDEX_KEY_INVALID: {
     means:
-      'the call would give the instance a state that an index cannot hold, such as a key that is too long or of another type, or too long a list; nothing was changed; details: index',
-    advice: 'The message names the field. Check the arguments in the method.'
+      'the call would give the instance a state that an index cannot hold, such as a key that is too long or of another type, or too long a list; nothing was changed; details: index'
   },
   SCAN_EXCEEDED: {
     means:
@@ -184,16 +166,14 @@ export const FAILURES = {
   },
   INDEX_UNSUPPORTED: {
     means: 'the node was assembled without indexes',
-    advice: 'Use a node that `createNode` or the command line has started.'
+    isInternal: true
   },
   // messages and webhooks
   SEND_INVALID: {
-    means: 'a handler gave `comet.send` or `comet.webhook` something that cannot be sent',
-    advice: 'Correct the handler: the message says what is allowed.'
+    means: 'a handler gave `comet.send` or `comet.webhook` something that cannot be sent'
   },
   OUTBOX_UNSUPPORTED: {
-    means: 'an always-writable object sent a message or a webhook, or was sent a message',
-    advice: 'Make the object or its class ordered.'
+    means: 'an always-writable object sent a message or a webhook, or was sent a message'
   },
   OUTBOX_FULL: {
     means:
@@ -203,7 +183,7 @@ export const FAILURES = {
   SENDS_EXCEEDED: {
     means: 'one request or tick has caused too many messages and webhooks; details: used, allowed',
     advice:
-      'Look for a loop. Long work continues in a timer, whose tick has a new budget. An event divides what is left of the 10,000 among its sends. If the sender has an `onAnswer`, a receiver that sends further messages gets half, so a chain of such objects has at most 13 messages.'
+      'Look for a loop, or continue in a timer. An event divides what is left of the 10,000 among its sends. If the sender has an `onAnswer`, the receiver gets half, so a chain of such objects has at most 13 messages.'
   },
   DESTINATION_UNKNOWN: {
     means:
@@ -214,12 +194,10 @@ export const FAILURES = {
   // the ring
   RING_ABSENT: {
     means: 'the node is in no ring',
-    advice:
-      'To retire a node of the overlay, run it with `--leave-on-stop` and stop it. A ring needs nodes started with `--placement ring`.'
+    advice: 'To retire a node of the overlay, run it with `--leave-on-stop` and stop it.'
   },
   MEMBER_UNKNOWN: {
-    means: 'the ring has no such member, or it has left already',
-    advice: '`halley ring` lists the members.'
+    means: 'the ring has no such member, or it has left already'
   },
   LAST_MEMBER: {
     means:
@@ -230,12 +208,11 @@ export const FAILURES = {
   REFUSED: {
     means:
       'a handler refused the request, or only the [creator](../operate/trust.md#the-creator) may make it, or the object does not show its source. A put is also refused if it brings code to a key that is taken, or a value without `update` to an object with code; details: handler, or owner (the creator’s node)',
-    advice:
-      'The message says what to do instead. If a handler has refused, `halley logs KEY` shows what it logged.'
+    advice: 'If a handler has refused, `halley logs KEY` shows what it logged.'
   },
   NOT_FOUND: {
     means: 'there is no object under the key; for `source`, none with code',
-    advice: 'Check the key. To create the object, put it without `update`.'
+    advice: 'To create the object, put it without `update`.'
   },
   CONFLICT: {
     means:
@@ -244,82 +221,76 @@ export const FAILURES = {
       'Get the object, and use the context of that response. Combine the `siblings` of a plain value, and put the result. For code, send an update as its creator, or deploy an `onMerge`.'
   },
   PIN_MISMATCH: {
-    means: 'the object’s code does not match the pin, and no handler ran; details: pin, found',
-    advice: 'Look at the new code (`halley source KEY`), then use its hash as the pin.'
+    means: 'the object’s code does not match the pin, and no handler ran; details: pin, found'
   },
   OWNER_MISMATCH: {
     means:
       'the object does not belong to the [key](../build/objects/guarding.md#an-owner) that `ownedBy` names, and no handler ran; details: ownedBy, found',
-    advice:
-      '`halley inspect KEY` shows its owner. The object may have changed hands, or a stranger may have taken its key.'
+    advice: 'The object may have changed hands, or a stranger may have taken its key.'
   },
   PRECONDITION_FAILED: {
-    means: 'a condition of the request does not hold, and nothing was written; details: found',
-    advice: 'Get the object again, and decide from its current state.'
+    means: 'a condition of the request does not hold, and nothing was written; details: found'
   },
   SIBLINGS_FULL: {
     means:
       'the object has too many concurrent versions, or they take too many bytes; details: used, allowed',
     advice:
-      'Get the object, and put one value with the context of that response. If the versions have code, [send an update with that context](../build/objects/concurrent.md#conflicts), or deploy an `onMerge`. If they have an `onMerge`, the log of the object says why it fails: deploy a corrected one. To remove plain values that are siblings of code, send an update without a context.'
+      '[Resolve the conflict](../build/objects/concurrent.md#conflicts) with the context of a get. If the object has an `onMerge`, its log says why that fails. To remove plain values that are siblings of code, send an update without a context.'
   },
   RECORD_FULL: {
     means:
       'all versions of the object together take more than a node keeps, or too many databases have written it; or an [owned key](../build/owned.md#defending-a-guest-book) has no room for the entry',
     advice:
-      'Get the object, and put a smaller value with the context of that response. If it has code, deploy it with `crdt` fields or an `onMerge`, or code that keeps less. If that does not help, use a new key.'
+      'Put a smaller value with the context of a get. If the object has code, give it `crdt` fields or an `onMerge`. If that does not help, use a new key.'
   },
   CONTEXT_AHEAD: {
     means:
       'the context names versions that no reachable node knows, or it is so old that they have forgotten it',
-    advice: 'Try again. If it persists, get the object and use the new context.'
+    advice: 'If it persists, get the object and use the new context.'
   },
   CHAIN_TIMEOUT: {
-    means: 'a handler kept calling other nodes after its time limit',
-    advice: 'Make fewer calls in one event.'
+    means: 'a handler kept calling other nodes after its time limit'
   },
   BUDGET_EXCEEDED: {
     means:
-      'the handlers of the object, or of all objects of its owner, have used up their CPU or bytes for this minute; or this sender has, with puts and deletes that wrote nothing; details: allowed, penalty, retryAfterMs, payer',
+      'the handlers of the object, or of all objects of its [account](glossary.md), have used up their CPU or bytes for this minute. So can a sender whose puts and deletes write nothing; details: allowed, penalty, retryAfterMs, payer',
     advice:
-      'Wait as long as `retryAfterMs` says. An operator can raise `--object-cpu`, `--object-bytes`, `--owner-cpu` and `--owner-bytes`. Requests that run no handler are still served, and every five seconds the owning node can replace or delete the object, or the holder of its key can deploy. If the object runs out again within ten minutes, its budget is halved, down to a sixteenth.'
+      'Wait as long as `retryAfterMs` says. An operator can raise the [budgets](../operate/resources.md#budgets). If the object runs out again within ten minutes, its budget is halved, down to a sixteenth.'
   },
   STORAGE_EXCEEDED: {
     means:
-      'the objects of one owner, or all, have reached their storage limit; details: used, allowed (bytes)',
+      'the objects of one [account](glossary.md), or all, have reached their storage limit; details: used, allowed (bytes)',
     advice:
-      'Delete or shrink objects. A deleted always-writable object keeps about 300 bytes until it is purged, so deleting small ones frees little at first. An operator can raise `--owner-storage` and `--storage`. If a retry on an always-writable object fails in this way, its outcome is unknown, because the first attempt may still reach a coordinator with room, even after `READ_QUORUM_UNMET`.'
+      'Delete or shrink objects, or raise `--owner-storage` and `--storage`. A deleted always-writable object keeps about 300 bytes until it is purged. If a retry on such an object fails in this way, the first attempt may still take effect.'
   },
   NO_REPLY: {
     means: 'the object accepted a get with `wait`, but sent no reply in that time',
-    advice:
-      'Get again, or wait longer. The reply of an ordered object is also lost if its leader dies between committing and sending it.'
+    advice: 'The reply of an ordered object is also lost if its leader dies before sending it.'
   },
   // the input
   REQUEST_INVALID: {
-    means: 'a part of the request is unknown, missing, or contradicts another one',
-    advice: 'The message names the part: correct it.'
+    means: 'a part of the request is unknown, missing, or contradicts another one'
   },
   IDEMPOTENCY_KEY_REUSED: {
     means: 'another request has used the same `Idempotency-Key`; nothing was done',
     advice:
-      'Give each request a key of its own, and send a retry exactly as the first attempt. Among ordered objects, the mistake is noticed only within one group. An import does not clear the kept responses.'
+      'Give each request a key of its own, and send a retry exactly as the first attempt. Among ordered objects, the mistake is noticed only within one group.'
   },
   PROOF_INVALID: {
     means:
       'the request names a user who did not sign it as it is, or signed it for another cluster, or used its id for another request',
     advice:
-      'Sign each request separately, and change nothing afterwards. The [client](../build/client.md#users) does that. A signature is valid only in the cluster that the client’s option `cluster` names, or else the one that its node reports. Clusters differ by their id, name or required secret.'
+      'A signature is valid only in the cluster that the client’s option `cluster` names, or else the one that its node reports. Clusters differ by their id, name or required secret.'
   },
   PROOF_EXPIRED: {
     means: 'the user signed the request too long ago, or in the future; details: seconds, allowed',
-    advice: 'Set the clock of the client. It may differ by as many seconds as `allowed` says.'
+    advice: 'Set the clock of the client.'
   },
   JWT_INVALID: {
     means:
       'the JWT is malformed or too long, or has the wrong signature, issuer or audience; details: claim',
     advice:
-      'The message says which. Compare the JWT with the [options of the node](../build/client.md#signing-in). The signature must be RSA, ECDSA or Ed25519. `iss` must equal `--jwt-issuer` exactly, including a final `/`, and there must be a `sub`. `aud` must include a `--jwt-audience`; if there is no `aud`, or it has Keycloak’s `account`, then `azp` or `client_id` counts too. `exp` is required, and has no tolerance. `nbf` may be up to a minute ahead.'
+      'The signature must be RSA, ECDSA or Ed25519. `iss` must equal `--jwt-issuer` exactly, and there must be a `sub` and an `exp`. `aud` must include a `--jwt-audience`; if there is no `aud`, or it has Keycloak’s `account`, then `azp` or `client_id` counts too. `nbf` may be up to a minute ahead.'
   },
   JWT_EXPIRED: {
     means: 'the JWT has expired; details: seconds',
@@ -329,28 +300,23 @@ export const FAILURES = {
   JWT_KEYS_UNAVAILABLE: {
     means:
       'the node does not have the key of this JWT, and cannot reach the identity provider; nothing was done',
-    advice:
-      'Try again, or ask another node. The log of the node has the cause. The node asks the provider at most every two seconds. Meanwhile it warns, and keeps the keys that it has.'
+    advice: 'The log of the node has the cause.'
   },
   SIGN_IN_UNSUPPORTED: {
     means:
       'the node has no identity provider, or the network is open and so takes no logins; nothing was done',
-    advice:
-      'Start the node with [`--jwt-keys`](../build/client.md#signing-in) and a secret. On an open network, [sign with a key pair](../build/client.md#users).'
+    advice: 'Start the node with [`--jwt-keys`](../build/client.md#signing-in) and a secret.'
   },
   CALLER_UNPROVEN: {
     means:
-      'a node passed on a request in the name of another node, or of an object that it does not run',
-    advice: 'No client causes this. Find the node that the message names.'
+      'a node passed on a request in the name of another node, or of an object that it does not run'
   },
   TIMER_INVALID: {
-    means: 'a handler set a timer that is not allowed, or too many; details: used, allowed',
-    advice: 'Correct the handler: the message says what is allowed.'
+    means: 'a handler set a timer that is not allowed, or too many; details: used, allowed'
   },
   STATE_NOT_REPLICAS: {
     means:
-      "`onTimer` of a timer with `on: 'replica'` changed the object; it may change only `local`",
-    advice: "Change `local`, or use a timer with `on: 'primary'`."
+      "`onTimer` of a timer with `on: 'replica'` changed the object; it may change only `local`"
   },
   SIGNATURE_INVALID: {
     means:
@@ -362,7 +328,7 @@ export const FAILURES = {
     means:
       'a node without a secret lists, shows and takes copies only among [their homes](../internals/open-network.md#what-a-peer-gets)',
     advice:
-      'Give the cluster a secret, or give its nodes the id of the node that was asked: in `--allow-query` for indexes, and otherwise in `--allow-export`.'
+      'Give the cluster a secret, or name the asking node in the others’ `--allow-export`, or in `--allow-query` for indexes.'
   },
   NOT_A_WRITER: {
     means: 'the rules of an owned key do not let this user write the entry, or no longer do',
@@ -371,12 +337,10 @@ export const FAILURES = {
   },
   SUPERSEDED: {
     means: 'an owned key already has an entry with the same author and name, and a higher `seq`',
-    advice:
-      'Get the key, and sign the entry again with a higher `seq`. The client does that by itself.'
+    advice: 'Sign the entry again with a higher `seq`, as the client does.'
   },
   VALUE_TOO_LARGE: {
-    means: 'a value, a payload or a reply is larger than the limit',
-    advice: 'Split it over several objects. The message has the limit.'
+    means: 'a value, a payload or a reply is larger than the limit'
   }
 } as const
 

@@ -7,17 +7,16 @@ export const STEP_ERRORS = {
     means:
       'the function of a [step](../build/workflows.md#steps-in-your-own-process) has thrown an error without a code in its last attempt, or the response came from something other than `serveSteps`',
     advice:
-      'The message says which. The step may have taken effect. The response of a proxy is retried only after 408, 429 and 5xx. An unknown function or destination, an invalid value and a bad signature are never retried. A signature is also bad if the clocks of node and server differ by over five minutes.',
+      'The step may have taken effect. The response of a proxy is retried only after 408, 429 and 5xx. An unknown function or destination, an invalid value and a bad signature are never retried.',
     retry: true
   },
   STEP_UNKNOWN: {
-    means: 'the server of steps has no function of this name',
-    advice: 'Deploy the server before the workflow that needs it.'
+    means: 'the server of steps has no function of this name'
   },
   STEP_UNVERIFIED: {
     means: 'the server of steps has refused a request whose signature is missing, wrong or too old',
     advice:
-      'Give the destination and `serveSteps` the same `secret`, and set the clocks of both machines.'
+      'Give the destination and `serveSteps` the same `secret`. Their clocks may differ by five minutes.'
   }
 } as const
 

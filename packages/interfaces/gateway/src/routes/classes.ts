@@ -17,7 +17,7 @@ const SILENT = {
 const VIEW = {
   name: 'name of the class',
   ordered: 'whether its instances are ordered objects',
-  owner: 'the public key of its [owner](../build/deploying.md#owners), if it has one',
+  owner: 'the public key of its [creator](../build/deploying.md#owners), if it has one',
   firstVersion: 'the number of its first version, if an earlier class of this name was removed',
   versions:
     'a list, oldest first. Each item has `version`, `hash` (SHA-256 of the code), `deployedAt` (milliseconds since 1970), and any `indexes`',
@@ -58,7 +58,7 @@ const DEPLOY: RouteDescription = {
   assumedType: 'text/javascript',
   statuses: { 200: 'the version is durable; instances upgrade from now on' },
   answer: DEPLOYED,
-  errors: ['a body', 'a class', 'CODE_INVALID', 'CODE_TOO_LARGE', 'NOT_OWNER'],
+  errors: ['CODE_INVALID', 'CODE_TOO_LARGE', 'NOT_OWNER'],
   example: '-X PUT http://127.0.0.1:7070/v1/classes/seats --data-binary @seats.compiled.js'
 }
 
@@ -98,7 +98,7 @@ const ROLLBACK: RouteDescription = {
   },
   statuses: { 200: 'as for a deploy' },
   answer: DEPLOYED,
-  errors: ['a body', 'a class', 'NOT_OWNER'],
+  errors: ['NOT_OWNER'],
   example:
     "http://127.0.0.1:7070/v1/classes/seats/rollback -H 'content-type: application/json' -d '{}'"
 }
@@ -108,7 +108,7 @@ const PAUSE: RouteDescription = {
   ...OWNERS_CHANGE,
   statuses: { 200: 'the rollout is paused', 400: 'no rollout is in progress' },
   answer: VIEW,
-  errors: ['a class', 'NOT_OWNER'],
+  errors: ['NOT_OWNER'],
   example: '-X POST http://127.0.0.1:7070/v1/classes/seats/pause'
 }
 
@@ -127,7 +127,7 @@ const HOLD: RouteDescription = {
     isRenewal: '`true`: fail if the hold has run out'
   },
   statuses: { 200: 'all nodes follow it' },
-  errors: ['a body', 'a class', 'NOT_OWNER', 'CONFLICT'],
+  errors: ['NOT_OWNER', 'CONFLICT'],
   example: `http://127.0.0.1:7070/v1/classes/seats/hold -H 'content-type: application/json' -d '{"leaseMs": 0}'`
 }
 
@@ -160,7 +160,6 @@ const STATUS: RouteDescription = {
       'if the class has indexes: as `GET /v1/indexes/{class}` lists them. A unique one also has `duplicates`: the number of `keys` that several instances share, and the first of these as `named`, each with its number of `instances` and their first `ids`',
     ...SILENT
   },
-  errors: ['a class', 'an index'],
   example: 'http://127.0.0.1:7070/v1/classes/seats'
 }
 
@@ -178,7 +177,6 @@ const INSTANCES: RouteDescription = {
     ...SILENT,
     next: 'present if there is another page'
   },
-  errors: ['a class'],
   example: 'http://127.0.0.1:7070/v1/classes/seats/instances'
 }
 
@@ -190,7 +188,7 @@ const REMOVE: RouteDescription = {
       '`true`: remove a class whose creator is gone. On an open network, the other nodes have to name this one in `--allow-export`'
   },
   statuses: { 200: 'further calls are refused' },
-  errors: ['a class', 'NOT_OWNER'],
+  errors: ['NOT_OWNER'],
   example: '-X DELETE http://127.0.0.1:7070/v1/classes/seats'
 }
 

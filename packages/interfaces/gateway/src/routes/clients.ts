@@ -16,8 +16,7 @@ const USER: RouteDescription = {
   isForVisitors: true,
   headers: JWT_HEADER,
   statuses: { 200: 'the JWT is valid, or there is none' },
-  answer: { user: 'absent without a JWT', claims: 'the claims that methods see' },
-  errors: ['a user who signs in']
+  answer: { user: 'absent without a JWT', claims: 'the claims that methods see' }
 }
 
 const SOCKET: RouteDescription = {

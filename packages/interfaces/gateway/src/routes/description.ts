@@ -58,8 +58,8 @@ export interface RouteDescription extends Omit<Need, 'className'> {
   readonly answerHeaders?: Texts
   /** Properties of the JSON in the answer. */
   readonly answer?: Texts
-  /** Error codes, or groups of them, in addition to those of any request. */
-  readonly errors?: readonly (keyof typeof ERRORS_OF | AnsweredCode)[]
+  /** The error codes that are particular to the route. */
+  readonly errors?: readonly (keyof typeof STATUSES)[]
   /** The arguments of `curl`. Default: the route's URL, which suits a GET without parameters. */
   readonly example?: string
 }
@@ -71,7 +71,7 @@ export const JWT_HEADER = {
 }
 export const OWNER_HEADER = {
   'Halley-Owner':
-    'a proof that the client holds the key of an [owner](../build/deploying.md#owners)'
+    'a proof that the client holds the key of the [creator](../build/deploying.md#owners)'
 }
 export const OWNED_BY_QUERY = {
   ownedBy:
@@ -117,116 +117,3 @@ function hasParameter(about: RouteDescription, query: string, name: string): boo
 function isTrackers(key = ''): boolean {
   return (key.includes('%') ? percentDecoded(key) : key).startsWith(TRACKER_PREFIX)
 }
-
-type AnsweredCode = keyof typeof STATUSES
-
-/** Groups of error codes that several routes have in common. */
-export const ERRORS_OF = {
-  'any request': [
-    'REQUEST_INVALID',
-    'URL_INVALID',
-    'HTTP_INVALID',
-    'CODING_UNSUPPORTED',
-    'HEADERS_TOO_LARGE',
-    'REQUEST_SLOW',
-    'HOST_FOREIGN',
-    'ORIGIN_FOREIGN',
-    'TOKEN_INVALID',
-    'RIGHT_MISSING',
-    'ADMIN_ONLY',
-    'CONNECTIONS_FULL',
-    'ROUTE_UNKNOWN',
-    'METHOD_NOT_ALLOWED',
-    'STOPPING',
-    'INTERNAL',
-    'RECORD_INVALID',
-    'MESSAGE_INVALID',
-    'MEMBERSHIP_INVALID'
-  ],
-  'a body': ['BODY_TOO_LARGE', 'MEDIA_TYPE_UNSUPPORTED', 'JSON_INVALID'],
-  'a key': ['KEY_INVALID', 'KEY_TOO_LARGE'],
-  'the nodes that hold the object': [
-    'READ_QUORUM_UNMET',
-    'NO_REPLICA',
-    'TIMEOUT',
-    'BUSY',
-    'STORAGE_FAILED',
-    'CLUSTER_MISMATCH',
-    'CALLER_UNPROVEN',
-    'IDEMPOTENCY_KEY_REUSED',
-    'PROOF_INVALID',
-    'PROOF_EXPIRED'
-  ],
-  'a user who signs in': [
-    'JWT_INVALID',
-    'JWT_EXPIRED',
-    'JWT_KEYS_UNAVAILABLE',
-    'SIGN_IN_UNSUPPORTED'
-  ],
-  'an ordered object': [
-    'NO_MAJORITY',
-    'FOUNDER_UNREACHABLE',
-    'ORDERED_UNSUPPORTED',
-    'CONFLICT',
-    'NOT_A_HOME'
-  ],
-  'a class': ['CLASS_UNKNOWN', 'CLASS_UNAVAILABLE', 'NO_MAJORITY', 'FOUNDER_UNREACHABLE'],
-  'a method': [
-    'METHOD_UNKNOWN',
-    'ARGUMENTS_INVALID',
-    'METHOD_THREW',
-    'NOT_AN_INSTANCE',
-    'QUERY_MISPLACED',
-    'READ_UNSUPPORTED',
-    'INSTANCE_UNREACHABLE'
-  ],
-  'a room': ['NOT_A_ROOM', 'ROOM_FULL', 'NOT_JOINED', 'DISCONNECTED', 'ROOMS_UNSUPPORTED'],
-  'an index': [
-    'INDEX_UNKNOWN',
-    'INDEX_BUILDING',
-    'INDEX_UNSUPPORTED',
-    'SCAN_EXCEEDED',
-    'TIMEOUT',
-    'BUSY'
-  ],
-  'a write': [
-    'WRITE_QUORUM_UNMET',
-    'CONTEXT_AHEAD',
-    'CLOCK_OFF',
-    'SIBLINGS_FULL',
-    'RECORD_FULL',
-    'STORAGE_EXCEEDED'
-  ],
-  'a context or a condition': ['CONTEXT_INVALID', 'PRECONDITION_FAILED'],
-  'a handler': [
-    'REFUSED',
-    'HANDLER_THREW',
-    'PROMISE_PENDING',
-    'VALUE_INVALID',
-    'VALUE_TOO_LARGE',
-    'STATE_TOO_LARGE',
-    'STATE_NOT_REPLICAS',
-    'TIMER_INVALID',
-    'SEND_INVALID',
-    'SENDS_EXCEEDED',
-    'OUTBOX_UNSUPPORTED',
-    'OUTBOX_FULL',
-    'DESTINATION_UNKNOWN',
-    'INSTRUCTIONS_EXCEEDED',
-    'STEPS_EXCEEDED',
-    'MEMORY_EXCEEDED',
-    'STACK_EXCEEDED',
-    'WALL_CLOCK_EXCEEDED',
-    'BUDGET_EXCEEDED',
-    'CHAIN_TIMEOUT',
-    'CHAIN_LOST',
-    'SANDBOX_FAULT',
-    'CLOSED',
-    'ROWS_UNAVAILABLE',
-    'ROW_TOO_LARGE',
-    'ROWS_EXCEEDED',
-    'INDEX_KEY_INVALID',
-    'UNIQUE_TAKEN',
-    'ROWS_FULL'
-  ]
-} as const satisfies Readonly<Record<string, readonly AnsweredCode[]>>

@@ -113,11 +113,6 @@ const IMPORT: RouteDescription = {
     results: 'for `objects`: the response for each, or its `error`'
   },
   errors: [
-    'a body',
-    'a key',
-    'the nodes that hold the object',
-    'an ordered object',
-    'a write',
     'PRECONDITION_FAILED',
     'CONFLICT',
     'NOT_OWNER',

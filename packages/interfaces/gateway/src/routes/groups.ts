@@ -26,7 +26,7 @@ const RECOVER: RouteDescription = {
       'those that had no majority, as in `GET /v1/groups`. One without a `survivor` begins empty',
     missingHomes: 'if the node was waiting for homes of always-writable objects: how many'
   },
-  errors: ['a body', 'NO_MAJORITY'],
+  errors: ['NO_MAJORITY'],
   example: `-X POST http://127.0.0.1:7070/v1/recover -H 'content-type: application/json' -d '{"dryRun": true}'`
 }
 

@@ -5,7 +5,7 @@ import type { Classes } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
 import type { RouteDescription } from './description.ts'
-import { CALL_ERRORS, shown } from './methods.ts'
+import { shown } from './methods.ts'
 
 const INCOMING: RouteDescription = {
   does: `Hands the request to \`onRequest\` of an instance, if its class [answers HTTP](../build/classes.md#answering-http). The path may continue after the id. Any query and any body of up to ${BODY_BYTES} bytes are allowed, and so are GET, HEAD, PUT, PATCH, DELETE and OPTIONS.`,
@@ -14,7 +14,7 @@ const INCOMING: RouteDescription = {
   isForClass: true,
   path: { class: 'name of the class', id: 'name of the instance' },
   statuses: { 200: 'or whatever the class has answered. Its changes are durable' },
-  errors: ['BODY_TOO_LARGE', ...CALL_ERRORS, 'TOO_MANY_INSTANCES'],
+  errors: ['BODY_TOO_LARGE', 'TOO_MANY_INSTANCES'],
   example: "http://127.0.0.1:7070/v1/http/billing/main -d 'any body'"
 }
 

@@ -25,7 +25,7 @@ import { requestIdOptions } from '../parsing/request-ids.ts'
 import { retryOptions, unquoted } from '../parsing/retries.ts'
 import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
 import { jsonWriterFor, resultsAsJson, TYPES_HEADER } from './json-forms.ts'
-import { HANDLER_ERRORS, RETRY_HEADERS, WORK } from './objects.ts'
+import { RETRY_HEADERS, WORK } from './objects.ts'
 import { SharedResult, sharingResults, withPatches } from './shared-results.ts'
 import { PATCH, WATCH, WATCH_HEADERS } from './watching.ts'
 
@@ -41,8 +41,6 @@ export const UNDEFINED_QUERY = {
   undefined:
     'the indices of the arguments that are `undefined`, such as `0,2`. The JSON has `null` in their places'
 }
-
-export const CALL_ERRORS = ['a key', 'a class', 'a method', ...HANDLER_ERRORS] as const
 
 const CALL: RouteDescription = {
   does: `Calls a method of an instance of a class. The body is a JSON array of the arguments, of at most ${PAYLOAD_BYTES} bytes; without a body there are none. An error that the method throws has the status 422, its own \`code\` and \`message\`, and the name of the \`method\`.`,
@@ -63,7 +61,8 @@ const CALL: RouteDescription = {
     ...JWT_HEADER,
     ...TYPES_HEADER,
     ...RETRY_HEADERS,
-    'Idempotency-Key': `${RETRY_HEADERS['Idempotency-Key']}. With the scope \`call\` and no user, it has to be a UUID or 32 hex digits`,
+    'Idempotency-Key':
+      'as for a put. With the scope `call` and no user, it has to be a UUID or 32 hex digits',
     'Halley-After':
       'with `Idempotency-Key`: the key of an earlier call. This call [runs after it](../build/client.md#the-order-of-calls), or fails with `PRECONDITION_FAILED`',
     'Halley-Connection':
@@ -78,15 +77,7 @@ const CALL: RouteDescription = {
   assumedType: 'application/json',
   statuses: { 200: 'the method has run, and its changes are durable' },
   answer: { value: 'the result; `null` if the method returned nothing', ...WORK },
-  errors: [
-    'a body',
-    ...CALL_ERRORS,
-    'a user who signs in',
-    'TOO_MANY_INSTANCES',
-    'PRECONDITION_FAILED',
-    'NO_REPLY',
-    'DURATION_INVALID'
-  ],
+  errors: ['TOO_MANY_INSTANCES', 'PRECONDITION_FAILED', 'NO_REPLY', 'DURATION_INVALID'],
   example: "http://127.0.0.1:7070/v1/classes/seats/concert-7/book -d '[12]'"
 }
 
@@ -108,15 +99,7 @@ export const WATCH_METHOD: RouteDescription = {
     error:
       'in an event `error`: what the method threw, or why the instance does not answer right now'
   },
-  errors: [
-    'a key',
-    'a class',
-    'a method',
-    'a user who signs in',
-    'METHOD_WRITES',
-    'BUSY',
-    'JSON_INVALID'
-  ],
+  errors: ['METHOD_WRITES', 'BUSY', 'JSON_INVALID'],
   example: '-N http://127.0.0.1:7070/v1/classes/seats/concert-7/free'
 }
 

@@ -113,14 +113,14 @@ const AFTER_PUT = {
 
 const OWNED_QUERY = {
   owned:
-    '`true`: the request is the [owner’s](../build/objects/guarding.md#an-owner), and has the header `Halley-Owner`'
+    '`true`: the request is the [creator’s](../build/objects/guarding.md#an-owner), and has the header `Halley-Owner`'
 }
 const OWNER_PROOF = {
   'Halley-Owner':
-    'with `owned`: the owner’s [proof](../../packages/dht/model/wire.md#owners) for this request'
+    'with `owned`: the creator’s [proof](../../packages/dht/model/wire.md#owners) for this request'
 }
 const HAND_TO_QUERY = {
-  handTo: 'with `owned`: the public key that is the owner from now on, or `nobody`'
+  handTo: 'with `owned`: the public key that is the creator from now on, or `nobody`'
 }
 
 const UPDATE =
@@ -129,21 +129,9 @@ const CODE = `JavaScript of at most ${OBJECT_LIMITS.codeBytes} bytes (\`--max-co
 const SIGNATURE = 'signature of the code, as `halley sign` prints it'
 
 /** The errors of a request whose handler may change the object. */
-export const HANDLER_ERRORS = ['the nodes that hold the object', 'a write', 'a handler'] as const
-
-const WRITE_ERRORS = [
-  'a key',
-  'the nodes that hold the object',
-  'a write',
-  'a context or a condition',
-  'a handler',
-  'a user who signs in',
-  'NOT_FOUND'
-] as const
 
 const PUT_ERRORS: RouteDescription['errors'] = [
-  'a body',
-  ...WRITE_ERRORS,
+  'NOT_FOUND',
   'PIN_MISMATCH',
   'OWNER_MISMATCH',
   'NOT_OWNER',
@@ -206,7 +194,7 @@ const DEPLOY: RouteDescription = {
     ...OWNED_BY_QUERY,
     ...OWNED_QUERY,
     adopt:
-      '`true`, with `owned`: take ownership of an object that has no owner, or that was handed to this key',
+      '`true`, with `owned`: become the creator of an object whose creator is not a key, or that was handed to this key',
     ...HAND_TO_QUERY,
     ...ACTING_QUERY
   },
@@ -257,7 +245,7 @@ const GET: RouteDescription = {
   answer: {
     value: 'the result of `onGet`, or the state',
     version: 'name of the version',
-    ownedBy: 'the public key of its owner, if it has one',
+    ownedBy: 'the public key of its creator, if that is a key',
     ...SIBLING_FIELDS,
     error: 'in a conflict: the `code` `CONFLICT`, and a `message` that says how to resolve it',
     context: 'with `siblings`: the same as the header',
@@ -265,9 +253,6 @@ const GET: RouteDescription = {
     ...WORK
   },
   errors: [
-    'a key',
-    ...HANDLER_ERRORS,
-    'a user who signs in',
     'NOT_FOUND',
     'PRECONDITION_FAILED',
     'PIN_MISMATCH',
@@ -281,7 +266,7 @@ const GET: RouteDescription = {
 }
 
 const INSPECT: RouteDescription = {
-  does: 'Shows the versions of an object and the nodes that hold them, but never its state or its code. The sends of its outbox, and with an `onGet` the names of its timers and the messages of failures, need the scope `operate` or the owner’s proof.',
+  does: 'Shows the versions of an object and the nodes that hold them, but never its state or its code. The sends of its outbox, and with an `onGet` the names of its timers and the messages of failures, need the scope `operate` or the creator’s proof.',
   right: 'read',
   query: OWNED_QUERY,
   headers: OWNER_PROOF,
@@ -294,7 +279,7 @@ const INSPECT: RouteDescription = {
       'a list. Each item has `node`, `role` (`home`, `fallback` or `leased`), and the names of its `versions`',
     quorum: '`n`, `r` and `w` of the object',
     spent:
-      'how much of their budgets the object and its owner have used ([Budgets](../build/objects.md#budgets)). Deployed code has none for CPU and bytes, so their `allowed` is 0',
+      'how much of their budgets the object and its account have used ([Budgets](../build/objects.md#budgets)). `allowed` is 0 if there is no such budget',
     limits:
       'the object’s limits at this node: the `instructions` and `memoryBytes` of an event, the largest `codeBytes` and number of `siblings`, and the largest `stateBytes` with code and without (`valueBytes`)',
     outbox:
@@ -304,7 +289,7 @@ const INSPECT: RouteDescription = {
     revision: REVISION,
     coordinator: WORK.coordinator
   },
-  errors: ['a key', 'the nodes that hold the object', 'NOT_FOUND', 'NOT_OWNER'],
+  errors: ['NOT_FOUND', 'NOT_OWNER'],
   example: 'http://127.0.0.1:7070/v1/objects/colour/inspect'
 }
 
@@ -320,7 +305,6 @@ const LOGS: RouteDescription = {
       'a list. Each item has `seq`, `at` (milliseconds since 1970), `event`, the `method` of a class, `text`, and `failed: true` if the handler failed',
     lost: 'whether lines after `after` were dropped, because there were too many'
   },
-  errors: ['a key'],
   example: "'http://127.0.0.1:7070/v1/objects/colour/logs?after=0'"
 }
 
@@ -329,7 +313,7 @@ const SOURCE: RouteDescription = {
   right: 'read',
   statuses: { 200: 'there is an object with code' },
   answer: { sources: 'for each version: `version`, `hash` (SHA-256, in hex) and `source`' },
-  errors: ['a key', 'the nodes that hold the object', 'REFUSED', 'NOT_FOUND'],
+  errors: ['REFUSED', 'NOT_FOUND'],
   example: 'http://127.0.0.1:7070/v1/objects/greeting/source'
 }
 
@@ -348,14 +332,14 @@ const DELETE: RouteDescription = {
   headers: {
     ...CONDITION_HEADERS,
     'Halley-Context': CONTEXT,
-    'Halley-Pin': `${PIN}; not for ordered objects`,
+    'Halley-Pin': 'as for a put, but not for ordered objects',
     ...CALLER_HEADERS,
     ...OWNER_PROOF
   },
   statuses: { 200: 'the deletion is durable at `w` nodes' },
   answerHeaders: ANSWER_HEADERS,
   answer: WRITTEN,
-  errors: [...WRITE_ERRORS, 'OWNER_MISMATCH', 'NOT_OWNER', 'CONFLICT', 'JSON_INVALID'],
+  errors: ['NOT_FOUND', 'OWNER_MISMATCH', 'NOT_OWNER', 'CONFLICT', 'JSON_INVALID'],
   example: '-X DELETE http://127.0.0.1:7070/v1/objects/colour'
 }
 

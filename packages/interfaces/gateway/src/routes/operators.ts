@@ -70,7 +70,6 @@ const LOOKUP: RouteDescription = {
   query: { ordered: '`true`: the members of the key’s group of ordered objects, its leader first' },
   statuses: { 200: 'always, even if there is no object under the key' },
   answer: { key: 'the key of the request', nodes: 'their ids, in the order of preference' },
-  errors: ['a key', 'an ordered object'],
   example: 'http://127.0.0.1:7070/v1/lookup/colour'
 }
 

@@ -18,7 +18,7 @@ const CANCEL: RouteDescription = {
     force: '`true`: also messages without an answer, which may have taken effect'
   },
   answer: { cancelled: 'how many' },
-  errors: ['a body', 'KEY_INVALID', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
+  errors: ['KEY_INVALID', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
   example: `${JSON_POST} http://127.0.0.1:7070/v1/ordered/order%2F7/cancel -d '{}'`
 }
 
@@ -58,7 +58,7 @@ const RESEND: RouteDescription = {
     skipped:
       'the number of other sends that were not resent, for example because `onAnswer` has yet to handle their failure'
   },
-  errors: ['a body', 'KEY_INVALID', 'OUTBOX_FULL', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
+  errors: ['KEY_INVALID', 'OUTBOX_FULL', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
   example: `${JSON_POST} http://127.0.0.1:7070/v1/sends/failed/resend -d '{"to": "payments"}'`
 }
 
@@ -67,7 +67,7 @@ const DISCARD: RouteDescription = {
   right: 'operate',
   body: { ...FILTER, all: ALL },
   answer: { discarded: 'how many' },
-  errors: ['a body', 'KEY_INVALID', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
+  errors: ['KEY_INVALID', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
   example: `${JSON_POST} http://127.0.0.1:7070/v1/sends/failed/discard -d '{"key": "order/7"}'`
 }
 
@@ -85,7 +85,7 @@ const CUTS: RouteDescription = {
     id: 'identifies the snapshot',
     isIntact: 'whether all groups have had it since it began'
   },
-  errors: ['a body', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
+  errors: ['NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
   example: `${JSON_POST} http://127.0.0.1:7070/v1/cuts -d '{"leaseMs": 60000}'`
 }
 
@@ -105,7 +105,7 @@ const SENDS: RouteDescription = {
     dryRun: '`true`: only check them, and store nothing'
   },
   statuses: { 200: 'they are durable' },
-  errors: ['a body', 'SEND_INVALID', 'OUTBOX_FULL', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
+  errors: ['SEND_INVALID', 'OUTBOX_FULL', 'NO_MAJORITY', 'OUTBOX_UNSUPPORTED'],
   example: `${JSON_POST} http://127.0.0.1:7070/v1/sends -d '{"sends": []}'`
 }
 

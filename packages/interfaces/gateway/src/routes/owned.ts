@@ -34,7 +34,6 @@ const GET: RouteDescription = {
   query: { everyHome: '`true`: wait for all homes that are up, not only for R' },
   statuses: { 200: 'always, even if there are no entries' },
   answer: { entries: ENTRIES },
-  errors: ['a key', 'the nodes that hold the object'],
   example: EXAMPLE
 }
 
@@ -52,9 +51,6 @@ const PUT: RouteDescription = {
     entries: `${ENTRIES}. If \`knownRules\` is current, only the rules and the entries with the names that were written`
   },
   errors: [
-    'a body',
-    'a key',
-    'the nodes that hold the object',
     'SIGNATURE_INVALID',
     'NOT_A_WRITER',
     'REFUSED',
@@ -83,7 +79,7 @@ const WATCH_OWNED: RouteDescription = {
     context: 'not used for an owned key',
     error: 'in an event `error`: why the key cannot be read right now. The events continue'
   },
-  errors: ['a key', 'BUSY'],
+  errors: ['BUSY'],
   example: `-N ${EXAMPLE}/watch`
 }
 

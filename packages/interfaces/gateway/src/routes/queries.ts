@@ -7,7 +7,7 @@ import {
   type IndexFilter,
   type IndexQuery
 } from '@halley/class-model'
-import { isPlainObject, PAYLOAD_BYTES, type Value, withValueOnly } from '@halley/model'
+import { isPlainObject, type Value, withValueOnly } from '@halley/model'
 import type { Classes } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
@@ -25,7 +25,7 @@ const PROVISIONAL =
   'present if the result [may miss instances](../build/indexes.md#changing-an-indexed-field)'
 
 const CALL: RouteDescription = {
-  does: `Calls a [query function](../build/indexes.md) of a class. The body is a JSON array of the arguments, of at most ${PAYLOAD_BYTES} bytes; without a body there are none. An error that the function throws has the status 422, its own \`code\` and \`message\`, and its name as \`method\`.`,
+  does: 'Calls a [query function](../build/indexes.md) of a class. Its arguments and errors have the same form as those of a method.',
   right: 'read',
   bodyLimit: BODY_LIMITS.call,
   isForVisitors: true,
@@ -44,17 +44,7 @@ const CALL: RouteDescription = {
     isProvisional: `${PROVISIONAL}. On a WebSocket, the call then fails unless \`value\` shows that too`,
     usage: WORK.usage
   },
-  errors: [
-    'a body',
-    'a class',
-    'an index',
-    'a method',
-    'a handler',
-    'a user who signs in',
-    'METHOD_WRITES',
-    'PROOF_INVALID',
-    'PROOF_EXPIRED'
-  ],
+  errors: ['METHOD_WRITES', 'PROOF_INVALID', 'PROOF_EXPIRED'],
   example: "http://127.0.0.1:7070/v1/queries/lot/endingSoon -d '[]'"
 }
 
@@ -68,7 +58,7 @@ const WATCH: RouteDescription = {
     isProvisional: PROVISIONAL,
     error: 'in an event `error`: what the function threw, or why an index does not answer right now'
   },
-  errors: ['a class', 'a method', 'a user who signs in', 'METHOD_WRITES', 'BUSY', 'JSON_INVALID'],
+  errors: ['METHOD_WRITES', 'BUSY', 'JSON_INVALID'],
   example: '-N http://127.0.0.1:7070/v1/queries/lot/endingSoon'
 }
 
@@ -81,7 +71,6 @@ const STATUS: RouteDescription = {
     indexes:
       'a list. Each item has `name`, `definition`, `state` (`building`, `ready`, or `replaced` for an earlier definition that still serves), `groups` (how many are `ready` of `all`), the instances `scanned`, why it is `stalled` if it is, why queries are `blocked` if they are, `entries`, `bytes`, the number of `unindexed` instances, and the first of these as `failures`. On an open network, `silent` names the groups that refused this node, and the rest describes the others'
   },
-  errors: ['a class', 'an index'],
   example: 'http://127.0.0.1:7070/v1/indexes/lot'
 }
 
@@ -102,7 +91,7 @@ const COUNT: RouteDescription = {
   },
   statuses: { 200: 'all groups have answered' },
   answer: { count: 'the number of entries', ...REMARKS },
-  errors: ['a class', 'an index', 'JSON_INVALID'],
+  errors: ['JSON_INVALID'],
   example: 'http://127.0.0.1:7070/v1/indexes/lot/ending/count'
 }
 

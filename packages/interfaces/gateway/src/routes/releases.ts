@@ -19,7 +19,7 @@ const RELEASE = {
   retiredPages:
     'if pages of older releases are kept for [open tabs](../build/pages.md#open-tabs): the `hash` of each, and `at`, when its release left the list',
   owner:
-    'the public key of the [owner](../build/deploying.md#owners) of all releases, if they have one'
+    'the public key of the [creator](../build/deploying.md#owners) of all releases, if they have one'
 }
 const FILES = `for each file: its \`path\`, such as \`assets/index.js\`, its \`bytes\`, and the SHA-256 of its \`pieces\`, which have ${PAGE_LIMITS.pieceBytes} bytes, apart from the last`
 const JSON_BODY = "-H 'content-type: application/json' -d"
@@ -41,7 +41,7 @@ const MISSING: RouteDescription = {
   body: { page: FILES },
   statuses: { 200: 'the page is within the limits' },
   answer: { missing: 'the hashes of those pieces' },
-  errors: ['a body', 'VALUE_TOO_LARGE', 'NO_MAJORITY'],
+  errors: ['VALUE_TOO_LARGE', 'NO_MAJORITY'],
   example: `http://127.0.0.1:7070/v1/releases/missing ${JSON_BODY} '{"page": []}'`
 }
 
@@ -52,7 +52,7 @@ const UPLOAD: RouteDescription = {
   body: { piece: 'its bytes in base64' },
   statuses: { 200: 'it is durable' },
   answer: { hash: 'its SHA-256' },
-  errors: ['a body', 'VALUE_TOO_LARGE', 'STORAGE_EXCEEDED', 'NO_MAJORITY'],
+  errors: ['VALUE_TOO_LARGE', 'STORAGE_EXCEEDED', 'NO_MAJORITY'],
   example: `http://127.0.0.1:7070/v1/releases/pieces ${JSON_BODY} '{"piece": "SGVsbG8="}'`
 }
 
@@ -72,7 +72,7 @@ const ADD: RouteDescription = {
   },
   statuses: { 200: 'all nodes serve it from now on' },
   answer: RELEASE,
-  errors: ['a body', 'a class', 'VALUE_TOO_LARGE', 'RELEASE_UNKNOWN', 'NOT_OWNER'],
+  errors: ['VALUE_TOO_LARGE', 'RELEASE_UNKNOWN', 'NOT_OWNER'],
   example: `http://127.0.0.1:7070/v1/releases ${JSON_BODY} '{"classes": ["lot"]}'`
 }
 
@@ -85,7 +85,7 @@ const ROLLBACK: RouteDescription = {
     release: 'that release',
     classes: 'for each class whose code has changed: the response of a deploy'
   },
-  errors: ['a class', 'RELEASE_UNKNOWN', 'NOT_OWNER'],
+  errors: ['RELEASE_UNKNOWN', 'NOT_OWNER'],
   example: '-X POST http://127.0.0.1:7070/v1/releases/rollback'
 }
 

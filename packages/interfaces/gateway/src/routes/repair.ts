@@ -26,7 +26,7 @@ const REPAIR: RouteDescription = {
     exchanges:
       'with status 202, instead of the others: number of exchanges with other homes that are due'
   },
-  errors: ['a body', 'the nodes that hold the object', 'KEY_INVALID'],
+  errors: ['KEY_INVALID'],
   example: `-X POST http://127.0.0.1:7070/v1/repair -H 'content-type: application/json' -d '{"key": "colour"}'`
 }
 

@@ -33,7 +33,7 @@ const LEAVE: RouteDescription = {
     202: 'this node has begun to leave: `GET /v1/ring` shows its progress, and the node stops when it is done'
   },
   answer: { member: 'id of the node that leaves', leaving: 'as in `GET /v1/ring`' },
-  errors: ['a body', 'RING_ABSENT', 'MEMBER_UNKNOWN', 'LAST_MEMBER'],
+  errors: ['RING_ABSENT', 'MEMBER_UNKNOWN', 'LAST_MEMBER'],
   example: `-X POST http://127.0.0.1:7070/v1/leave -H 'content-type: application/json' -d '{}'`
 }
 

@@ -6,7 +6,7 @@ import type { Classes } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
 import { callerOptions, checkProperties, invalid, readQuery } from '../parsing/read-request.ts'
-import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
+import { ACTING_QUERY, type RouteDescription } from './description.ts'
 import { jsonWriterFor, TYPES_HEADER } from './json-forms.ts'
 import { jsonRoute } from './json-route.ts'
 import { argumentsOf, shown, UNDEFINED_QUERY } from './methods.ts'
@@ -28,7 +28,7 @@ const JOIN: RouteDescription = {
   query: { ...UNDEFINED_QUERY, ...ACTING_QUERY },
   headers: {
     'Halley-Proof': 'as for a call of the method `#onJoin` with the `args`',
-    'Halley-JWT': `${JWT_HEADER['Halley-JWT']}. The connection ends when it expires, unless it is renewed`
+    'Halley-JWT': 'as for a call. The connection ends when the JWT expires, unless it is renewed'
   },
   body: {
     args: 'an array of the arguments of `onJoin`, after the connection. Default: none',
@@ -44,15 +44,7 @@ const JOIN: RouteDescription = {
     400: 'the request is not on a WebSocket, as here'
   },
   answer: { updates: 'what has happened in the room, in order' },
-  errors: [
-    'a body',
-    'a key',
-    'a class',
-    'a method',
-    'a handler',
-    'a user who signs in',
-    'ROOMS_EXCEEDED'
-  ],
+  errors: ['ROOMS_EXCEEDED'],
   example: "http://127.0.0.1:7070/v1/rooms/board/plans -d '{}'"
 }
 
@@ -67,7 +59,6 @@ const CONNECTIONS: RouteDescription = {
     connections:
       'the first 100. Each has its `id`, `gateway` and `joinedAt`, and may have `user`, `address`, `info` and `presence`'
   },
-  errors: ['a key', 'a class'],
   example: 'http://127.0.0.1:7070/v1/rooms/board/plans'
 }
 

@@ -1,7 +1,7 @@
 // The routes for the runs of workflows (docs/build/runs.md). A run is an instance of a generated
 // class, so each of these calls or watches one of its methods, with the rights of a call
 // (methods.ts). They add what plain HTTP clients expect: paths, statuses, and waiting for the end.
-import { boxedFromJson, PAYLOAD_BYTES, parseDuration, type Value, WAIT_MS } from '@halley/model'
+import { boxedFromJson, parseDuration, type Value, WAIT_MS } from '@halley/model'
 import { type Classes, HalleyError, type JournalPage, type RunFilter, type RunStatus } from 'halley'
 import type { Answer, Call, Route } from '../call.ts'
 import { BODY_LIMITS } from '../limits.ts'
@@ -85,14 +85,13 @@ const COMMAND = {
     'If-None-Match': 'refused'
   },
   assumedType: 'application/json',
-  bodyLimit: BODY_LIMITS.call,
-  errors: ['a body', 'a key', 'a class', 'a method', 'a handler', 'a user who signs in']
+  bodyLimit: BODY_LIMITS.call
 } as const
 
 const START: RouteDescription = {
   ...COMMAND,
   calls: 'start',
-  does: `Starts a run of a [workflow](../build/runs.md), unless this id has one. The body is a JSON array of the arguments, of at most ${PAYLOAD_BYTES} bytes; without a body there are none.`,
+  does: 'Starts a run of a [workflow](../build/runs.md), unless this id has one. The body has the arguments, as for a method.',
   query: { ...WAIT, ...ACTING_QUERY },
   statuses: {
     201: 'the run has started',
@@ -103,7 +102,7 @@ const START: RouteDescription = {
     isNew:
       'whether this request has started the run. With `wait`, the properties of its status follow'
   },
-  errors: [...COMMAND.errors, 'TOO_MANY_INSTANCES', 'DURATION_INVALID'],
+  errors: ['TOO_MANY_INSTANCES', 'DURATION_INVALID'],
   example: `${EXAMPLE}/invoice-7 -d '[120]'`
 }
 
@@ -121,7 +120,7 @@ const READ_STATUS: RouteDescription = {
     ...UNKNOWN
   },
   answer: STATUS,
-  errors: ['a key', 'a class', 'a user who signs in', 'METHOD_UNKNOWN', 'BUSY', 'DURATION_INVALID'],
+  errors: ['METHOD_UNKNOWN', 'BUSY', 'DURATION_INVALID'],
   example: `'${EXAMPLE}/invoice-7?wait=1s'`
 }
 
@@ -139,7 +138,7 @@ const WATCH_STATUS: RouteDescription = {
     error:
       'in an event `error`: `RUN_UNKNOWN` until the run has started, `RUN_FORBIDDEN`, or why it does not answer right now'
   },
-  errors: ['a key', 'a class', 'a user who signs in', 'METHOD_UNKNOWN', 'BUSY'],
+  errors: ['METHOD_UNKNOWN', 'BUSY'],
   example: `-N ${EXAMPLE}/invoice-7/watch`
 }
 
@@ -196,7 +195,7 @@ const LOOK = {
   path: PATH,
   headers: HEADERS,
   statuses: { 200: 'there is such a run', ...UNKNOWN },
-  errors: ['a key', 'a class', 'METHOD_UNKNOWN']
+  errors: ['METHOD_UNKNOWN']
 } as const
 
 const ITEMS = { usual: 1_000, most: 100_000 }
@@ -246,7 +245,6 @@ const LIST: RouteDescription = {
     runs: 'a list. Each item has `id`, `state`, `version`, `startedAt`, and perhaps `endedAt`, the `code` of its error, and that of its `cleanupError`',
     next: 'present if there is another page'
   },
-  errors: ['a class'],
   example: `'${EXAMPLE}?state=failed'`
 }
 
@@ -257,8 +255,7 @@ const COUNT: RouteDescription = {
   answer: {
     workflows:
       'a list. Each item has `name`, in `runs` the number for each state, and `failedCleanups` if runs are listed as `cleanup-failed`'
-  },
-  errors: ['a class']
+  }
 }
 
 /** @param stopping ends all watches and waits */

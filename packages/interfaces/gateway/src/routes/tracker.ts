@@ -44,8 +44,7 @@ const MAX_LIMIT = 10_000
 const URL = 'http://127.0.0.1:7070/v1/tracker'
 const JSON_BODY = "-H 'content-type: application/json' -d"
 const HASH = '08ada5a7a6183aae1e09d831df6748d566095a10'
-const ERRORS = ['TRACKER_ABSENT', 'the nodes that hold the object'] as const
-const WRITE_ERRORS = ['a body', 'a write', ...ERRORS] as const
+const ERRORS = ['TRACKER_ABSENT'] as const
 const OPERATORS_READ = { right: 'operate', errors: ERRORS } as const
 const WRITTEN = {
   200: 'the change is durable, and in effect at this gateway. The others follow within moments'
@@ -96,8 +95,7 @@ const OVERVIEW: RouteDescription = {
     denied: 'length of the deny list',
     keys: 'how many keys are valid',
     ...OBJECT
-  },
-  errors: ['the nodes that hold the object']
+  }
 }
 
 const SWARMS: RouteDescription = {
@@ -152,7 +150,7 @@ const CONFIGURE: RouteDescription = {
   body: SETTINGS,
   statuses: WRITTEN,
   answer: SETTINGS,
-  errors: [...WRITE_ERRORS, 'DURATION_INVALID'],
+  errors: [...ERRORS, 'DURATION_INVALID'],
   example: `-X POST ${URL}/settings ${JSON_BODY} '{"interval": "15m"}'`
 }
 
@@ -162,7 +160,7 @@ const DEPLOY: RouteDescription = {
   body: { code: 'JavaScript, up to 256 KiB' },
   statuses: WRITTEN,
   answer: OBJECT,
-  errors: [...WRITE_ERRORS, 'CODE_INVALID'],
+  errors: [...ERRORS, 'CODE_INVALID'],
   example: `-X PUT ${URL}/object ${JSON_BODY} '{"code": "export default { perClient: true, onGet: ({ payload }) => payload.peers }"}'`
 }
 
@@ -170,7 +168,7 @@ const REMOVE_OBJECT: RouteDescription = {
   does: 'Removes the deployed tracker object. Each gateway returns to what its flags say.',
   right: 'operate',
   statuses: WRITTEN,
-  errors: ['a write', ...ERRORS],
+  errors: ERRORS,
   example: `-X DELETE ${URL}/object`
 }
 
@@ -192,7 +190,7 @@ const REPLACE: RouteDescription = {
   assumedType: 'text/javascript',
   statuses: WRITTEN,
   answer: COUNT,
-  errors: WRITE_ERRORS,
+  errors: ERRORS,
   example: `-X PUT ${URL}/lists/allow --data-binary ${HASH}`
 }
 
@@ -204,7 +202,7 @@ const CHANGE: RouteDescription = {
   body: { add: LINES, remove: 'the same' },
   statuses: WRITTEN,
   answer: COUNT,
-  errors: WRITE_ERRORS,
+  errors: ERRORS,
   example: `-X POST ${URL}/lists/deny ${JSON_BODY} '{"add": ["${HASH}"]}'`
 }
 
@@ -224,7 +222,7 @@ const ADD_KEY: RouteDescription = {
   },
   statuses: WRITTEN,
   answer: KEY,
-  errors: [...WRITE_ERRORS, 'DURATION_INVALID'],
+  errors: [...ERRORS, 'DURATION_INVALID'],
   example: `-X POST ${URL}/keys ${JSON_BODY} '{"key": "k24qT2KgWFh9d5e1", "ttl": "30d"}'`
 }
 
@@ -242,7 +240,7 @@ const REVOKE_KEY: RouteDescription = {
   ...SHOW_KEY,
   does: 'Revokes a key of the trackers. Its bytes are kept, and a private tracker no longer offers its peers.',
   statuses: WRITTEN,
-  errors: ['a write', ...ERRORS, 'NOT_FOUND'],
+  errors: [...ERRORS, 'NOT_FOUND'],
   example: `-X DELETE ${SHOW_KEY.example}`
 }
 

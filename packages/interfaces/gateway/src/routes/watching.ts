@@ -34,8 +34,7 @@ export const WATCH: RouteDescription = {
     ...ACTING_QUERY
   },
   headers: {
-    'Halley-Pin':
-      'SHA-256 of the code that the object must have, as `inspect` shows it; otherwise there is an event `error` with `PIN_MISMATCH`',
+    'Halley-Pin': 'as for a get, but `PIN_MISMATCH` arrives as an event `error`',
     ...WATCH_HEADERS
   },
   answerHeaders: { 'Halley-Heartbeat': 'the interval in use, in milliseconds' },
@@ -45,14 +44,14 @@ export const WATCH: RouteDescription = {
     value: 'the result of `onGet`, or the state',
     patch: PATCH,
     version: 'name of the version',
-    ownedBy: 'the public key of its owner, if it has one',
+    ownedBy: 'the public key of its creator, if that is a key',
     ...SIBLING_FIELDS,
     context: 'for a PUT or DELETE that should supersede these versions',
     revision: 'for an ordered object: as for a get',
     error:
       'in an event `error`: why the object does not answer right now. The events continue. The state of a conflict has one too, as for a get'
   },
-  errors: ['a key', 'a user who signs in', 'BUSY', 'JSON_INVALID'],
+  errors: ['BUSY', 'JSON_INVALID'],
   example: '-N http://127.0.0.1:7070/v1/objects/colour/watch'
 }
 
