@@ -16,7 +16,7 @@ export const FAILURES = {
   },
   OWN_COPY_UNAVAILABLE: {
     means:
-      'a get with `ownCopy` cannot be answered by this node; the object may exist all the same; details: reason (`absent`: the node has no live copy; `changes`: the get would change the object)',
+      'a get with `ownCopy` (`--own-copy`) cannot be answered by this node; the object may exist all the same; details: reason (`absent`: the node has no live copy; `changes`: the get would change the object)',
     advice:
       'Ask another node. With `ownCopy`, an `onGet` cannot call other nodes, and gets no `payload`, because it could not count wrong guesses of a password.'
   },
