@@ -92,7 +92,7 @@ export const LIBRARY_ERRORS = {
   RUN_UNKNOWN: {
     means: 'the workflow has no run with this id: it was never started, or has expired',
     advice:
-      'A run that a method starts appears a moment later, so a handle waits a second for it, and `result()` ten.'
+      'A run that a method starts appears a moment later, so the client waits for it for a second, or for ten seconds in `result()`.'
   },
   RUN_FORBIDDEN: {
     means: 'the workflow does not let this caller start, signal, follow or cancel the run',

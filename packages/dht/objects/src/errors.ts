@@ -30,7 +30,7 @@ export const CALL_ERRORS = {
   },
   CALLS_NESTED: {
     means:
-      'a method or a query function that is being read reads further, too many handlers would wait for each other, or the handler answers for its own replica alone and may call nobody',
+      'a method or a query function that is being read has itself tried to read another instance, too many handlers would wait for each other, or the handler answers for its own replica alone and may call nobody',
     advice: 'Make the calls from the client, or in a later event.'
   },
   WATCHING: {
@@ -51,7 +51,7 @@ export const CALL_ERRORS = {
   },
   IMPURE: {
     means:
-      '`onMerge`, or the module while it loads, asked for the time, randomness or something of the node, such as its id',
+      '`onMerge`, or the module while it loads, asked for the time, randomness or information about the node, such as its id',
     advice:
       'Every replica must compute the same there. Ask in another handler, and keep the answer in `this`.'
   },

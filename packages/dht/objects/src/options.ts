@@ -63,12 +63,12 @@ export interface ObjectsOptions {
    */
   readonly objectBytes: number
   /**
-   * Milliseconds of CPU that the handlers of all objects whose code one caller put may take per
+   * Milliseconds of CPU that the handlers of all objects of one account may take per
    * minute. This is also the maximum burst.
    */
   readonly ownerCpuMs: number
   /**
-   * Bytes that the handlers of all objects whose code one caller put may reply and send with their
+   * Bytes that the handlers of all objects of one account may reply and send with their
    * calls per minute. This is also the maximum burst.
    */
   readonly ownerBytes: number
@@ -97,8 +97,8 @@ export interface ObjectsOptions {
    */
   readonly timerEveryMs: number
   /**
-   * Interval in which an object that defines selectReplicas chooses again, unless it says
-   * otherwise, in milliseconds.
+   * Milliseconds between two runs of an object's selectReplicas, unless the object sets another
+   * interval.
    */
   readonly selectEveryMs: number
 
@@ -110,7 +110,7 @@ export interface ObjectsOptions {
   /** Longest lifetime that an object may give itself, in milliseconds. */
   readonly lifetimeMostMs: number
   /**
-   * Shortest interval in which an object may choose again who holds copies of it, in milliseconds.
+   * Shortest interval that an object may set for its selectReplicas, in milliseconds.
    */
   readonly selectLeastMs: number
 }

@@ -82,8 +82,8 @@ const DEFAULTS = {
   /** Milliseconds between two exchanges with other homes, on average, unless some are urgent. */
   exchangeEveryMs: 10_000,
   /**
-   * Pieces of background work at a time. Unless it is lowered, up to 96 small copies for each may
-   * be in flight as well.
+   * Background transfers in flight at a time. Unless it is lowered, up to 96 small copies per
+   * transfer may be in flight as well.
    */
   transfersAtOnce: 16,
   /**
@@ -94,7 +94,7 @@ const DEFAULTS = {
   /** Milliseconds between two sweeps for copies of keys that have other homes now. */
   sweepEveryMs: 30_000,
   /**
-   * Milliseconds between two sweeps that free the room of expired values and purge old tombstones.
+   * Milliseconds between two sweeps that free the space of expired values and purge old tombstones.
    */
   reclaimEveryMs: 600_000,
   /** Milliseconds in which each stored copy is read once, so that disk corruption is found. */

@@ -81,7 +81,7 @@ export const CLI_ERRORS = {
   },
   UPGRADE_FAILED: {
     means:
-      '`halley class status` has found instances whose upgrade failed, or `halley deploy --dry-run` some for which it would, or which an index would lose; details: outdated, unindexed',
+      '`halley class status` has found instances whose upgrade failed, or `halley deploy --dry-run` has found instances whose upgrade would fail, or that would no longer fit into an index; details: outdated, unindexed',
     advice: 'They keep working with their version.'
   },
   INSTANCES_INCOMPLETE: {

@@ -26,7 +26,10 @@ export interface LivenessOptions {
    * answered.
    */
   readonly probeAfterMs: number
-  /** The longest time between two probes of a peer that is missed all the time, in milliseconds. */
+  /**
+   * The longest time between two probes of an unreachable peer that is still needed, in
+   * milliseconds.
+   */
   readonly probeAtMostMs: number
   /**
    * Milliseconds after which a silent peer is forgotten. The next operation that needs it finds out

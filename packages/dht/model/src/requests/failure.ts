@@ -52,7 +52,7 @@ export const FAILURES = {
   },
   CLOCK_OFF: {
     means:
-      'the clock of the node differs by more than a minute from those of most nodes, so other nodes have to run the handlers, and to serve objects with lifetimes and timers; details: aheadMs',
+      'the clock of the node differs by more than a minute from those of most nodes, so other nodes have to run the handlers, and serve objects with lifetimes and timers; details: aheadMs',
     advice:
       'Set the clock, preferably with NTP. A node that cannot reach most others also distrusts its clock, for up to ten minutes after a jump, or a minute after its start. With N = 1, timers wait until the clock of the only home is right.'
   },
@@ -239,7 +239,7 @@ export const FAILURES = {
   },
   RECORD_FULL: {
     means:
-      'all versions of the object together take more than a node keeps, or too many databases have written it; or an [owned key](../build/owned.md#defending-a-guest-book) has no room for the entry',
+      'all versions of the object together are larger than a node allows, or too many databases have written it; or an [owned key](../build/owned.md#defending-a-guest-book) has no room for the entry',
     advice:
       'Put a smaller value with the context of a get. If the object has code, give it `crdt` fields or an `onMerge`. If that does not help, use a new key.'
   },
@@ -253,7 +253,7 @@ export const FAILURES = {
   },
   BUDGET_EXCEEDED: {
     means:
-      'the handlers of the object, or of all objects of its [account](glossary.md), have used up their CPU or bytes for this minute. So can a sender whose puts and deletes write nothing; details: allowed, penalty, retryAfterMs, payer',
+      'the handlers of the object, or of all objects of its [account](glossary.md), have used up their CPU or bytes for this minute. A sender whose puts and deletes write nothing can use up its own budget too; details: allowed, penalty, retryAfterMs, payer',
     advice:
       'Wait as long as `retryAfterMs` says. An operator can raise the [budgets](../operate/resources.md#budgets). If the object runs out again within ten minutes, its budget is halved, down to a sixteenth.'
   },
@@ -326,7 +326,7 @@ export const FAILURES = {
   },
   NOT_A_HOME: {
     means:
-      'a node without a secret lists, shows and takes copies only among [their homes](../internals/open-network.md#what-a-peer-gets)',
+      'a node without a secret lists, shows and accepts copies only if the asking node is one of [their homes](../internals/open-network.md#what-a-peer-gets)',
     advice:
       'Give the cluster a secret, or name the asking node in the others’ `--allow-export`, or in `--allow-query` for indexes.'
   },

@@ -145,7 +145,7 @@ const WATCH_STATUS: RouteDescription = {
 const SIGNAL: RouteDescription = {
   ...COMMAND,
   calls: 'signal',
-  does: 'Sends a signal to a run. The body is that value as JSON; without a body it is `null`.',
+  does: 'Sends a signal to a run. The body is the signal’s value as JSON; without a body it is `null`.',
   path: { ...PATH, signal: 'name of the signal' },
   statuses: {
     200: 'the signal is durable, and waits until the run receives it',
@@ -160,7 +160,7 @@ const SIGNAL: RouteDescription = {
 const CANCEL: RouteDescription = {
   ...COMMAND,
   calls: 'cancel',
-  does: 'Cancels a run: once its steps in flight have ended, only its cleanup may continue. A second request ends it once its cleanup has had ten seconds. The body may be left out.',
+  does: 'Cancels a run: once its steps in flight have ended, only its cleanup may continue. A second request ends the run once its cleanup has had ten seconds. The body may be left out.',
   body: {
     reason: 'text for the message of the run’s error',
     force: '`true`: end the run at once, without its cleanup'

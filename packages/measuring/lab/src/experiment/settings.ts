@@ -292,7 +292,7 @@ export const FIELDS = {
     roundTrip: time(
       undefined,
       [0, 600_000, 'up to 10 min'],
-      'The mean round trip, to which the model is scaled. Without it: 100 ms, and a matrix as it is.'
+      'The mean round trip, to which the model is scaled. Without it, the mean is 100 ms, and a matrix is not scaled.'
     ),
     file: file(
       'Measured round trips in milliseconds: [a matrix, or a list of pairs](#measured-round-trips).',
@@ -480,7 +480,7 @@ export const FIELDS = {
     }),
     halley: yesNo(
       false,
-      'Whether nodes run the lookup of Halley itself, which decides how many nodes to ask and when to stop. A table is then filled when it is first used, and the results count only those.',
+      'Whether nodes run the lookup of Halley itself, which decides how many nodes to ask and when to stop. A table is then filled when it is first used, and the results count only the tables that were used.',
       { only: ['overlay.protocol', 'kademlia'] }
     ),
     perRange: count(
@@ -740,7 +740,7 @@ export const FIELDS = {
     contact: time(
       7_200_000,
       [1_000, 365 * DAYS],
-      'Mean time between two contacts of a node behind NAT with the program outside.',
+      'Mean time between two contacts of a node behind NAT with the outside observer.',
       { only: OUTSIDE }
     )
   },
