@@ -29,7 +29,7 @@ export const LIBRARY_ERRORS = {
   },
   PLACEMENT_INVALID: {
     means:
-      '`placement` is neither `xor` nor `ring`, or an option of rings is wrong or used without one, or a visiting node is to run in a ring or on a folder with objects'
+      '`placement` is neither `xor` nor `ring`, or an option for rings is wrong or used without a ring. A visiting node also gets this error in a ring, or on a folder that holds objects'
   },
   PLACEMENT_MISMATCH: {
     means:
@@ -113,9 +113,8 @@ export const LIBRARY_ERRORS = {
   },
   CLEANUP_ABANDONED: {
     means:
-      'the run has ended with its cleanup unfinished, so this is its `cleanupError`. Either it was cancelled by force or twice, or a step outside of `comet.cleanup` was refused after the cancellation, or work that a cleanup did not await has not succeeded',
-    advice:
-      '`halley run show` lists the steps that it has made. Undo the rest by hand. A cleanup that throws `RUN_CANCELLED` also gives this code.'
+      'this is the `cleanupError` of a run that has ended before its cleanup was finished. The run may have been cancelled twice or by force. Or a step outside `comet.cleanup` was refused after the cancellation, a cleanup did not await work that then did not succeed, or a cleanup threw `RUN_CANCELLED`',
+    advice: '`halley run show` lists the steps that the run has taken. Undo the rest by hand.'
   },
   REQUEST_UNANSWERED: {
     means:

@@ -6,7 +6,7 @@
 export const CALL_ERRORS = {
   FOREIGN_KEY: {
     means:
-      'the call names another key, and no operator has signed the code of the object; or the object is a rival',
+      'the handler has called another object, but no operator has signed its code. A [rival](glossary.md) gets this error for every call',
     advice:
       'Have an operator [sign the code](../operate/operating.md#operators-keys), or let the client ask both objects.'
   },
@@ -16,7 +16,7 @@ export const CALL_ERRORS = {
   },
   OWN_KEY: {
     means:
-      'a get or a put of the object’s own key without nodes, a put of something other than `this`, or a delete of its own key',
+      'a handler has called its own key in a way that is not allowed. A get or a put must name nodes, a put can store only `this`, and a delete is never allowed',
     advice: 'Use `this` and `comet.deleteSelf()` instead.'
   },
   OWN_NODE: {
@@ -30,7 +30,7 @@ export const CALL_ERRORS = {
   },
   CALLS_NESTED: {
     means:
-      'a method or a query function that is being read has itself tried to read another instance, too many handlers would wait for each other, or the handler answers for its own replica alone and may call nobody',
+      'calls are nested too deeply. At most 8 handlers may wait for each other. Code that another instance is reading cannot read further instances, and an `onGet` that answers only for its own replica can call nobody',
     advice: 'Make the calls from the client, or in a later event.'
   },
   WATCHING: {

@@ -36,7 +36,7 @@ export interface ObjectsOptions {
   // ── calls of handlers (chains.ts) ──
   /** Milliseconds that a handler may wait in all, over all its calls. */
   readonly chainMs: number
-  /** The limit on suspended handlers, over all objects. Further ones fail with BUSY. */
+  /** The limit on handlers that await calls, over all objects. Further ones fail with BUSY. */
   readonly chains: number
   /**
    * Network operations that one object's handlers may start per `operationsMs`. This is also the
@@ -48,7 +48,7 @@ export interface ObjectsOptions {
    * `operationsMs`. This is also the maximum burst.
    */
   readonly ownerOperations: number
-  /** Milliseconds in which an empty bucket of operations refills completely. */
+  /** Milliseconds in which a used-up allowance of `operations` refills completely. */
   readonly operationsMs: number
 
   // ── budgets (budgets/spending.ts) ──
@@ -73,11 +73,11 @@ export interface ObjectsOptions {
    */
   readonly ownerBytes: number
   /**
-   * Percent of one core's time that all handlers may take over any ten seconds, as charged or as
-   * measured, whichever is more; 200: two cores.
+   * Percent of one core's time that all handlers may take over any ten seconds, so 200 means two
+   * cores. The charged or the measured time counts, whichever is more.
    */
   readonly handlerPercent: number
-  /** Milliseconds after which a changed debt of an object or an account is stored. */
+  /** Milliseconds after which an overdrawn budget is saved to disk, so that a restart keeps it. */
   readonly debtsMs: number
   /**
    * An account may put or delete one of its objects once in this many milliseconds, even if the

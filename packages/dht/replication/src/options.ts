@@ -66,9 +66,9 @@ const DEFAULTS = {
    * of the same length.
    */
   leaseMs: 1_800_000,
-  /** The limit on leased copies at this node. One requester may use a quarter of it. */
+  /** The limit on extra copies that this node holds. One requester may use a quarter of it. */
   leasesAtMost: 10_000,
-  /** The limit on the total bytes of leased copies at this node. */
+  /** The limit on the total bytes of the extra copies that this node holds. */
   leaseBytes: 256 * 1024 * 1024,
 
   // ── background repair (repair/, throttle.ts) ──
@@ -79,7 +79,7 @@ const DEFAULTS = {
    * 0, the node never waits for them.
    */
   outageMs: TUNING_OPTIONS.outageMs.default as number,
-  /** Milliseconds between two exchanges with other homes, on average, unless some are urgent. */
+  /** Milliseconds between two rounds of anti-entropy, on average, unless a repair is urgent. */
   exchangeEveryMs: 10_000,
   /**
    * Background transfers in flight at a time. Unless it is lowered, up to 96 small copies per
@@ -114,8 +114,8 @@ const DEFAULTS = {
   // Longer than clocks differ, so that a home whose clock is ahead does not run another home's
   // timers.
   /**
-   * Milliseconds that a home waits for each home before it to run a timer of the object, before it
-   * takes over.
+   * Milliseconds after which the second home runs a timer that the first has not run. The third
+   * waits twice as long, and so on.
    */
   timerPatienceMs: 10_000,
 
@@ -133,10 +133,10 @@ const DEFAULTS = {
    */
   vectorKeep: VECTOR_KEEP,
   /**
-   * Milliseconds by which a version vector's entry must be older than the latest one to be pruned.
-   * A copy that is away for longer can bring superseded versions back as siblings. Use the same
-   * value at all nodes, and at least the grace time, within which hints are handed off without
-   * asking the homes. A clock that is ahead shortens it by as much.
+   * An entry of a version vector is pruned once it is this many milliseconds older than the latest
+   * entry. A copy that was away for longer can bring overwritten versions back as siblings. Use the
+   * same value at all nodes, and at least `graceMs`. A clock that is ahead shortens this time by as
+   * much.
    */
   vectorGraceMs: 7 * 24 * 3_600_000
 }

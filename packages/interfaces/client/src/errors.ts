@@ -40,7 +40,7 @@ export const CLIENT_ERRORS = {
   },
   EDIT_LOST: {
     means:
-      "an unsaved value of a `Y.Map` came from the browser's database after the [history of its key](../build/yjs.md#storage) was dropped, and Yjs has discarded it. It was a shared type, or was loaded before the provider was created; details: key",
+      "an offline edit of a `Y.Map` is lost. It was loaded from the browser's database after a snapshot had dropped the [history of its key](../build/yjs.md#storage). The provider rescues such an edit, unless its value is a shared type, or it was loaded before the provider was created; details: key",
     advice: 'Tell the user. Create the provider before you load the database.'
   },
   UPDATE_TOO_LARGE: {

@@ -64,7 +64,7 @@ export const CLI_ERRORS = {
     means:
       '`halley export` has written what it found, but objects may be missing, because nodes did not answer, copies could not be read, or its own check failed; details: objects, silent, unread',
     advice:
-      'The previous file is kept, and the result is in `FILE.incomplete`. Start the nodes that are down, and export again. Nodes without a secret answer only if they have `--allow-export`. Outside a ring, an export cannot notice the absence of nodes that the asked node does not know. The consistent snapshot is lost if the command is stopped for ten minutes, four other snapshots begin, or the former values of one event do not fit into its log entry.',
+      'The previous file is kept, and the result is in `FILE.incomplete`. Start the nodes that are down, and export again. Nodes without a secret answer only if they have `--allow-export`. Outside a ring, an export cannot tell that a node is missing unless the asked node knows it. An export is also incomplete if it loses its [snapshot](../operate/backup.md#messages-and-webhooks). That happens if it pauses for ten minutes, if four other snapshots begin, or if one event overwrites more than a log entry holds.',
     retry: true
   },
   IMPORT_INCOMPLETE: {

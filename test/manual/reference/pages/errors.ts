@@ -135,9 +135,9 @@ mentions, such as \`used\` and \`allowed\` for a limit.
 "Retry" is \`now\` if the same request may succeed within seconds, or at another node. The client and
 the command line then retry by themselves, if that is [safe](../build/client.md#retries).
 
-"Effect" says what the failed attempt may have done to the object. "A plain write" means that no
-handler has changed anything, but that a put or delete without one may still appear. If an error has
-the detail \`outcome\`, its effect is unknown, whatever the code.
+"Effect" says what the failed attempt may have done to the object. "A plain write" means that a put or
+delete that runs no handler may still take effect, but that no handler has changed anything. If an
+error has the detail \`outcome\`, its effect is unknown, whatever the code.
 
 ${table(['code', 'HTTP:', 'meaning', 'retry', 'effect'], temporary)}
 
@@ -204,7 +204,7 @@ function explain(tables: readonly Table[], omitted: RegExp): { code: string; tex
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([code, reasons]) => ({
       code,
-      text: [...new Set(reasons.map(([, one]) => textOf(one, omitted)))].join(' Or: ')
+      text: [...new Set(reasons.map(([, one]) => textOf(one, omitted)))].join(' Another cause: ')
     }))
 }
 

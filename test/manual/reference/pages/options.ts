@@ -109,7 +109,7 @@ export function tuningPage(options: readonly DeclaredOption[]): string {
 
 ${MADE}
 
-These are the options of \`createNode({ tuning: { … } })\`. Each is a whole number of at least 1. Some also have a flag of \`halley start\`.
+These are the options of \`createNode({ tuning: { … } })\`. Each is a whole number of at least 1. Some also have a flag of \`halley start\`. The [glossary](glossary.md) defines terms such as home, hint and account, and [Replication](../internals/replication.md) explains the mechanisms.
 
 ${tuningTable(options.filter(({ of }) => of === 'halley CreateNodeOptions.tuning'))}
 `

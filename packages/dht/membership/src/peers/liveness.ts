@@ -22,8 +22,8 @@ import { LIVENESS_COUNTS } from '../counts.ts'
 
 export interface LivenessOptions {
   /**
-   * Milliseconds from a suspicion to the first probe. The time doubles with each probe that is not
-   * answered.
+   * Milliseconds until a peer that seems to be down is first probed. The time doubles with each
+   * unanswered probe.
    */
   readonly probeAfterMs: number
   /**

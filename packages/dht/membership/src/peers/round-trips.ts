@@ -26,8 +26,8 @@ import { Coordinates } from './coordinates.ts'
 
 export interface CoordinatesOptions {
   /**
-   * Milliseconds from one measured round trip to the next, give or take a quarter. For the first 32
-   * it is a tenth of that.
+   * Milliseconds between two measurements of a round trip for the node's network coordinate, give
+   * or take a quarter. The first 32 are ten times as frequent.
    */
   readonly coordinatesEveryMs: number
 }

@@ -16,9 +16,9 @@ export const FAILURES = {
   },
   OWN_COPY_UNAVAILABLE: {
     means:
-      'a get with `ownCopy` (`--own-copy`) cannot be answered by this node; the object may exist all the same; details: reason (`absent`: the node has no live copy; `changes`: the get would change the object)',
+      'this node cannot answer a get with `ownCopy` (`--own-copy`) from its own copy, although the object may exist; details: reason (`absent`: the node has no live copy; `changes`: the get would change the object)',
     advice:
-      'Ask another node. With `ownCopy`, an `onGet` cannot call other nodes, and gets no `payload`, because it could not count wrong guesses of a password.'
+      'Ask another node. With `ownCopy`, an `onGet` cannot call other nodes, and gets no `payload`.'
   },
   WRITE_QUORUM_UNMET: {
     means:
@@ -52,9 +52,9 @@ export const FAILURES = {
   },
   CLOCK_OFF: {
     means:
-      'the clock of the node differs by more than a minute from those of most nodes, so other nodes have to run the handlers, and serve objects with lifetimes and timers; details: aheadMs',
+      'the node’s clock is more than a minute from those of most nodes, so it runs no handlers, and serves no objects with lifetimes or timers; details: aheadMs',
     advice:
-      'Set the clock, preferably with NTP. A node that cannot reach most others also distrusts its clock, for up to ten minutes after a jump, or a minute after its start. With N = 1, timers wait until the clock of the only home is right.'
+      'Set the clock, preferably with NTP. Other nodes do that work meanwhile, but with N = 1, timers wait. A node that cannot reach most others also distrusts its clock, for a minute after its start, or up to ten minutes after the clock jumps.'
   },
   CLUSTER_MISMATCH: {
     means:
@@ -72,7 +72,7 @@ export const FAILURES = {
   },
   METHOD_WRITES: {
     means:
-      'an `onGet` or a method that is watched or read changes its object, or a query function sends, sets a timer or writes',
+      'code that may only read has tried to write, send or set a timer. That applies to query functions, and to an `onGet` or a method while it is watched, or read by another instance',
     advice: 'An `onGet` can leave its changes out if `caller.watching` is true.'
   },
   QUERY_MISPLACED: {
@@ -183,7 +183,7 @@ export const FAILURES = {
   SENDS_EXCEEDED: {
     means: 'one request or tick has caused too many messages and webhooks; details: used, allowed',
     advice:
-      'Look for a loop, or continue in a timer. An event divides what is left of the 10,000 among its sends. If the sender has an `onAnswer`, the receiver gets half, so a chain of such objects has at most 13 messages.'
+      'Look for a loop, or continue in a timer. A request may cause 10,000 sends, directly or not, and each event divides the remaining allowance among its own sends. A sender with an `onAnswer` keeps half for that handler, so a chain of such senders ends after 13 messages.'
   },
   DESTINATION_UNKNOWN: {
     means:
@@ -216,9 +216,9 @@ export const FAILURES = {
   },
   CONFLICT: {
     means:
-      'concurrent writes [conflict](../build/objects/concurrent.md#conflicts), so the object has no one value or answer; details: context. Or the context of a delete, or of a put to an ordered object, covers none of the current versions',
+      'concurrent writes have left several versions that [conflict](../build/objects/concurrent.md#conflicts); details: context. A delete, or a put to an ordered object, also fails this way if its context is out of date',
     advice:
-      'Get the object, and use the context of that response. Combine the `siblings` of a plain value, and put the result. For code, send an update as its creator, or deploy an `onMerge`.'
+      'Get the object, and send the context of that response with your write. For a plain value, combine the `siblings`, and put the result. For an object with code, send an update as its creator, or deploy an `onMerge`.'
   },
   PIN_MISMATCH: {
     means: 'the object’s code does not match the pin, and no handler ran; details: pin, found'
@@ -239,7 +239,7 @@ export const FAILURES = {
   },
   RECORD_FULL: {
     means:
-      'all versions of the object together are larger than a node allows, or too many databases have written it; or an [owned key](../build/owned.md#defending-a-guest-book) has no room for the entry',
+      'the object’s concurrent versions together are too large, or its version vector names too many writers. It can also mean that an [owned key](../build/owned.md#defending-a-guest-book) has no room for the entry',
     advice:
       'Put a smaller value with the context of a get. If the object has code, give it `crdt` fields or an `onMerge`. If that does not help, use a new key.'
   },
@@ -253,7 +253,7 @@ export const FAILURES = {
   },
   BUDGET_EXCEEDED: {
     means:
-      'the handlers of the object, or of all objects of its [account](glossary.md), have used up their CPU or bytes for this minute. A sender whose puts and deletes write nothing can use up its own budget too; details: allowed, penalty, retryAfterMs, payer',
+      'the handlers of the object, or of all objects of its [account](glossary.md), have used up their CPU or bytes for this minute. Puts and deletes that write nothing are charged to their sender, whose budget can run out too; details: allowed, penalty, retryAfterMs, payer',
     advice:
       'Wait as long as `retryAfterMs` says. An operator can raise the [budgets](../operate/resources.md#budgets). If the object runs out again within ten minutes, its budget is halved, down to a sixteenth.'
   },
@@ -278,7 +278,7 @@ export const FAILURES = {
   },
   PROOF_INVALID: {
     means:
-      'the request names a user who did not sign it as it is, or signed it for another cluster, or used its id for another request',
+      'the user’s signature does not match the request, was made for another cluster, or reuses the id of another request',
     advice:
       'A signature is valid only in the cluster that the client’s option `cluster` names, or else the one that its node reports. Clusters differ by their id, name or required secret.'
   },

@@ -368,7 +368,7 @@ export const FIELDS = {
         'one-address'
       ],
       'fewer-copies',
-      'How they differ: N of 1 or 5, states and code of 8 bytes, 500 bytes of storage, a clock that is a day off, a round trip of 1.8 s more, or one machine for all, which fails halfway through the run.',
+      'How they differ. `fewer-copies`, `more-copies`: N is 1 or 5. `low-limits`: states and code may have 8 bytes. `little-storage`: they store 500 bytes. `clock-ahead`, `clock-behind`: by a day. `slow-link`: a round trip takes 1.8 s more. `one-address`: they share a machine, which fails halfway through the run.',
       { only: NODES }
     )
   },
@@ -740,7 +740,7 @@ export const FIELDS = {
     contact: time(
       7_200_000,
       [1_000, 365 * DAYS],
-      'Mean time between two contacts of a node behind NAT with the outside observer.',
+      'The outside observer cannot dial a node behind NAT. This is how often such a node contacts the observer, on average.',
       { only: OUTSIDE }
     )
   },
