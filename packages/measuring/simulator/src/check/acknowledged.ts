@@ -219,33 +219,45 @@ function safetyOfWrites(
     const { request } = by
     const { key } = write.request
     if (by === write) return false
-    const tag = tagOf(write.request) as string
-    // Two coordinators may have carried out the same put, as two versions. A client that has seen
-    // one of them has seen the put.
-    const covers = (context: VersionVector): boolean =>
-      knows(context, dot) || tags.dotsOf(key, tag).some((equal) => knows(context, equal))
     const program = plan.keys.find((one) => one.key === key)?.program
     // The test object `once` (world/programs.ts) deletes itself when it is read.
     if (request.op === 'get') return program === 'once'
     if (request.op === 'delete') {
       const meant =
-        request.context === undefined ? mayFollow(by, write, dot) : covers(request.context)
+        request.context === undefined
+          ? mayFollow(by, write, dot)
+          : covers(request.context, write, dot)
       // A tombstone has to cover the write (its "burial"), unless this run prunes entries of
       // vectors, so that it may not cover it any more.
       return meant && (tags.burialOf(key, dot) !== undefined || forgetsWithin(EVER_MS, plan))
     }
     if (request.op !== 'put') return false
-    const isCovered = request.context !== undefined && covers(request.context)
+    const tag = tagOf(write.request) as string
+    const isCovered = request.context !== undefined && covers(request.context, write, dot)
     if (program !== undefined && COLLECTING.has(program)) {
       // Such a program adds each put to its state. Only the resolution of a conflict discards any.
       const isSibling = tags.hadSeenAsSibling(by.client, key, tag, by.askedAt)
-      if (MERGING.has(program) || !request.update || !isCovered || !isSibling) return false
-    } else {
-      // No get of `failing` succeeds, so its tags cannot be seen.
-      const hasSeen =
-        isCovered && (program === 'failing' || tags.hadSeen(by.client, key, tag, by.askedAt))
-      if (!hasSeen && !overwrites(by, write, dot)) return false
+      const resolvesConflict = !MERGING.has(program) && request.update && isCovered && isSibling
+      return resolvesConflict ? hasTakenEffect(by, key) : false
     }
+    // No get of `failing` succeeds, so its tags cannot be seen.
+    const hasSeen =
+      isCovered && (program === 'failing' || tags.hadSeen(by.client, key, tag, by.askedAt))
+    return (hasSeen || overwrites(by, write, dot)) && hasTakenEffect(by, key)
+  }
+
+  /**
+   * Whether a client's context covers `write`, whose version is `dot`. Two coordinators may have
+   * carried out the same put, as two versions. A client that has seen one of them has seen the put.
+   */
+  function covers(context: VersionVector, { request }: Operation, dot: Dot): boolean {
+    if (knows(context, dot)) return true
+    return tags.dotsOf(request.key, tagOf(request) as string).some((equal) => knows(context, equal))
+  }
+
+  /** Whether the put `by` has made a version that is safe, or one that has expired. */
+  function hasTakenEffect(by: Operation, key: Key): boolean {
+    const { request } = by
     // A version that was superseded within a shared commit has reached no disk, so only its answer
     // names it.
     const success = successOf(by)

@@ -2,8 +2,8 @@
 // without a cause, and every value was written by a client. Values are recognised by their tags:
 // each simulated put writes a unique text (tags.ts).
 
-import { HEDGE_DECLINED, VALUE_BYTES } from '@halley/model'
-import { isCalm, LEDGER, quorumOf, refusesCopies } from '../plan/plan.ts'
+import { HEDGE_DECLINED, type Key, VALUE_BYTES } from '@halley/model'
+import { isCalm, LEDGER, type Plan, quorumOf, refusesCopies } from '../plan/plan.ts'
 import { lacksQuorum } from './homes.ts'
 import {
   type Checker,
@@ -22,13 +22,16 @@ import { hasClockJump, nameOf } from './versions.ts'
  */
 const SLACK_MS = 50
 
+/** The timeout may last this much longer, as a factor, on a clock that runs slow. */
+const SLOW_CLOCK = 1.01
+
 /**
  * Each request is answered once, in time, and by an answer to the same operation, unless its node
  * crashed.
  */
 export const answers: Checker = function* ({ byCall, endedAt }, plan) {
   const violation = (message: string, at: number): Violation => ({ check: 'answers', message, at })
-  const allowed = plan.world.node.requestTimeoutMs * 1.01 + SLACK_MS
+  const allowed = plan.world.node.requestTimeoutMs * SLOW_CLOCK + SLACK_MS
   for (const { call, request, askedAt, answers, crashedAt, stalledMs } of byCall.values()) {
     const [first, second] = answers
     if (first?.response.ok === true && first.response.op !== request.op)
@@ -43,11 +46,11 @@ export const answers: Checker = function* ({ byCall, endedAt }, plan) {
     // A large write gets one timeout for each client, because it may first queue behind those of
     // the other clients.
     const isLarge = request.op === 'put' && (request.value?.length ?? 0) > VALUE_BYTES
-    const by = askedAt + allowed * (isLarge ? plan.clients.length : 1) + stalledMs
+    const deadline = askedAt + allowed * (isLarge ? plan.clients.length : 1) + stalledMs
     if (first === undefined) {
-      if (crashedAt === undefined && by < endedAt)
+      if (crashedAt === undefined && deadline < endedAt)
         yield violation(`call ${call} was never answered`, askedAt)
-    } else if (first.at > by) {
+    } else if (first.at > deadline) {
       yield violation(
         `call ${call} was answered after ${(first.at - askedAt).toFixed(0)} ms`,
         first.at
@@ -94,51 +97,83 @@ const NETWORK_ERRORS: ReadonlySet<string> = new Set([
  * No request fails because of the network while nothing is wrong: neither in a calm run (one
  * without faults), nor after all faults have healed, in the final reads of the phase `last look`.
  */
-export const available: Checker = (story, plan) => {
+export const available: Checker = function* (story, plan) {
   const calm = isCalm(plan)
-  const { nodes, live, formedAt } = story
-  const gone = nodes.size - live.length
-  const early = story.operations.filter(
-    ({ request, askedAt }) => request.key === LEDGER && askedAt < formedAt
-  )
-  // The ledger is the test object for retries (once.ts). It may have had two coordinators even in a
-  // calm run, because the members of a ring disagree about coordinators while the ring forms.
-  const hadTwoCoordinators =
-    new Set(early.flatMap((one) => successOf(one)?.coordinator ?? [])).size > 1
-  return story.operations.flatMap(
-    ({ call, node, request, phase, askedAt, answers }): Violation[] => {
-      const [first] = answers
-      if (first === undefined || first.response.ok) return []
-      if (phase !== 'last look' && (!calm || askedAt < formedAt)) return []
-      const { code, details } = first.response.failure
-      if (!NETWORK_ERRORS.has(code)) return []
-      // The outcome of a retry is unknown if another node has written the object, which any home
-      // may do with a plain value.
-      if (details?.outcome === 'unknown' && (request.key !== LEDGER || hadTwoCoordinators))
-        return []
-      if (details?.outcome === 'unknown' && mayStayInDoubt(story, call)) return []
-      if (lacksQuorum(story, plan, request.key)) return []
-      if (code === 'WRITE_QUORUM_UNMET' && phase !== 'last look' && refusesCopies(plan)) return []
-      // To say that an object does not exist, R of the N default homes have to answer. Dead nodes
-      // are still among the homes in a ring, and until the overlay forgets them.
-      const own = plan.world.node.quorum
-      const isAbsenceUnknown = Math.min(own.n - gone, live.length) < own.r
-      if (code === 'READ_QUORUM_UNMET' && isAbsenceUnknown) return []
+  for (const operation of story.operations) {
+    const { call, node, request, phase, askedAt, answers } = operation
+    const [first] = answers
+    if (first === undefined || first.response.ok) continue
+    const isNothingWrong = phase === 'last look' || (calm && askedAt >= story.formedAt)
+    const { code, details } = first.response.failure
+    if (!isNothingWrong || !NETWORK_ERRORS.has(code)) continue
+    if (details?.outcome === 'unknown' && mayBeUnknown(story, operation)) continue
+    if (lacksQuorum(story, plan, request.key) || mayFailWith(code, operation, story, plan)) continue
+    const message = `call ${call}, a ${request.op} of ${request.key} at ${node}, failed with ${code}, though nothing is wrong`
+    yield { check: 'available', message, at: first.at }
+  }
+}
+
+/** Whether the plan explains this error, although the key has enough nodes for its quorums. */
+function mayFailWith(
+  code: string,
+  { request, phase }: Operation,
+  story: Story,
+  plan: Plan
+): boolean {
+  switch (code) {
+    case 'WRITE_QUORUM_UNMET':
+      return phase !== 'last look' && refusesCopies(plan)
+    case 'READ_QUORUM_UNMET':
+      return isAbsenceUnknown(story, plan) || mayBeUnserved(plan, request.key)
+    case 'TIMEOUT':
       // The handler of the test object `reader` (world/programs.ts) asks for an absent object. Each
       // of its calls then tries N coordinators, and the gets that queue behind it may time out.
-      const isReader = plan.keys.some(
-        ({ key, program }) => key === request.key && program === 'reader'
+      return (
+        isAbsenceUnknown(story, plan) &&
+        plan.keys.some(({ key, program }) => key === request.key && program === 'reader')
       )
-      if (code === 'TIMEOUT' && isAbsenceUnknown && isReader) return []
-      // In an open network only homes may read copies. If the only home has a wrong clock, no node
-      // can serve what depends on the time.
-      const isUnserved =
-        plan.world.node.isOpenNetwork && quorumOf(plan, request.key).n === 1 && hasClockJump(plan)
-      if (code === 'READ_QUORUM_UNMET' && isUnserved) return []
-      const message = `call ${call}, a ${request.op} of ${request.key} at ${node}, failed with ${code}, though nothing is wrong`
-      return [{ check: 'available', message, at: first.at }]
-    }
+    default:
+      return false
+  }
+}
+
+/**
+ * Whether too few nodes are left to say that an object does not exist. For that, R of the N default
+ * homes have to answer. Dead nodes are still among the homes in a ring, and until the overlay
+ * forgets them.
+ */
+function isAbsenceUnknown({ nodes, live }: Story, plan: Plan): boolean {
+  const { n, r } = plan.world.node.quorum
+  const gone = nodes.size - live.length
+  return Math.min(n - gone, live.length) < r
+}
+
+/**
+ * In an open network only homes may read copies. If the only home has a wrong clock, no node can
+ * serve what depends on the time.
+ */
+function mayBeUnserved(plan: Plan, key: Key): boolean {
+  const { isOpenNetwork } = plan.world.node
+  return isOpenNetwork === true && quorumOf(plan, key).n === 1 && hasClockJump(plan)
+}
+
+/**
+ * The outcome of a retry is unknown if another node has written the object, which any home may do
+ * with a plain value. So only the ledger, the test object for retries (once.ts), needs a reason.
+ */
+function mayBeUnknown(story: Story, { request, call }: Operation): boolean {
+  return request.key !== LEDGER || hadTwoCoordinators(story) || mayStayInDoubt(story, call)
+}
+
+/**
+ * The ledger may have had two coordinators even in a calm run, because the members of a ring
+ * disagree about coordinators while the ring forms.
+ */
+function hadTwoCoordinators({ operations, formedAt }: Story): boolean {
+  const early = operations.filter(
+    ({ request, askedAt }) => request.key === LEDGER && askedAt < formedAt
   )
+  return new Set(early.flatMap((one) => successOf(one)?.coordinator ?? [])).size > 1
 }
 
 /**

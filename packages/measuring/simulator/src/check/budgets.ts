@@ -14,6 +14,7 @@ import type { Checker } from './story.ts'
 /** Handlers that ran although a budget was overdrawn. */
 export const budgets: Checker = function* ({ only }, { faults, world: { node: options } }) {
   const objectMicros = options.objectCpuMs * MS
+  // A node's budget is its handlers' share of one second.
   const nodeMicros = (options.handlerPercent / 100) * MS * MS
   const objects = new Budgets({ max: objectMicros, perMs: objectMicros / MINUTE_MS })
   const nodes = new Budgets({ max: nodeMicros, perMs: nodeMicros / MS })
@@ -30,18 +31,17 @@ export const budgets: Checker = function* ({ only }, { faults, world: { node: op
       case 'paused':
         resumesAt.set(node, at + event.ms)
         break
-      case 'crashed':
+      case 'crashed': {
         nodes.forget(node)
         // Only an overdraft that the node had time to store, and that is not paid off yet,
         // survives. A paused node stores nothing.
-        if (keepsOverdrafts && (resumesAt.get(node) ?? 0) + WRITTEN_MS < at)
-          objects.forget(
-            node,
-            (name, spentAt) => objects.left(name, at) < 0 && spentAt + WRITTEN_MS < at
-          )
-        else objects.forget(node)
+        const couldStore = keepsOverdrafts && (resumesAt.get(node) ?? 0) + WRITTEN_MS < at
+        const survives = (name: string, spentAt: Millis): boolean =>
+          couldStore && objects.left(name, at) < 0 && spentAt + WRITTEN_MS < at
+        objects.forget(node, survives)
         for (const turn of begun) if (turn.startsWith(`${node} `)) begun.delete(turn)
         break
+      }
       case 'clock':
         objects.forget(node)
         nodes.forget(node)

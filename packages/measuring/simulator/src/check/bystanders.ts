@@ -22,18 +22,21 @@ const check = 'bystanders'
 export const bystanders: Checker = function* (story, plan) {
   const programs = new Map(plan.keys.map(({ key, program }) => [key, program ?? '']))
   const isSuperseded = supersededTags(story, plan)
+  /** How a stored version breaks rule 1, 2 or 4, if it does. */
+  const faultOf = (key: Key, version: Sibling, record: ObjectRecord): string | undefined => {
+    const program = programOf(version.code?.source ?? '')
+    if (program === REHEARSED) return 'has the code of a dry run'
+    if (program === 'lease' && hasRivalsTimer(version)) return 'has the timer of an outranked rival'
+    if (!TICKING.has(program) || mayBeRemnant(version, record, plan)) return undefined
+    const tags = tagsIn(version.state)
+    if (!tags.every((tag) => isSuperseded(key, tag, record))) return undefined
+    return `brings back ${tags.join(' ')}, which a client has superseded`
+  }
   /** Each version is reported once. */
   const reported = new Set<string>()
   for (const { node, key, record, at } of story.stores)
     for (const version of record.siblings) {
-      const program = programOf(version.code?.source ?? '')
-      let fault: string | undefined
-      if (program === REHEARSED) fault = 'has the code of a dry run'
-      else if (program === 'lease' && hasRivalsTimer(version))
-        fault = 'has the timer of an outranked rival'
-      else if (TICKING.has(program) && !mayBeRemnant(version, record, plan))
-        if (tagsIn(version.state).every((tag) => isSuperseded(key, tag, record)))
-          fault = `brings back ${tagsIn(version.state).join(' ')}, which a client has superseded`
+      const fault = faultOf(key, version, record)
       const name = nameOf(key, version.dot)
       if (fault === undefined || reported.has(name)) continue
       reported.add(name)
@@ -47,15 +50,39 @@ export const bystanders: Checker = function* (story, plan) {
  * Returns a test for a key, a tag and a record. It is true if an acknowledged request has
  * superseded the put with that tag, and the record's version vector covers that request.
  */
-function supersededTags({ operations, stores }: Story, plan: Plan) {
+function supersededTags(story: Story, plan: Plan) {
   // Nothing is checked if this run prunes version vectors, because they may then forget the put.
   if (forgetsWithin(EVER_MS, plan)) return () => false
-  // `puts` has the version of each put, by `key tag`. For each write, `seen` is what it was meant
-  // to supersede, and `left` are the tags that its record still held.
+  const { puts, writes } = acknowledgedWrites(story)
+  const times = timesOfPuts(story)
+  return (key: Key, tag: string, { context }: ObjectRecord): boolean => {
+    const put = puts.get(`${key} ${tag}`)
+    // Such a put is not judged: two coordinators have carried it out, and its client knows only one
+    // of the versions.
+    const hasRunTwice = (times.get(`${key} ${tag}`)?.size ?? 0) > 1
+    if (put === undefined || hasRunTwice) return false
+    return (writes.get(key) ?? []).some(
+      ({ dot, seen, left }) => knows(seen, put) && knows(context, dot) && !left.includes(tag)
+    )
+  }
+}
+
+/** An acknowledged put or delete. */
+interface Write {
+  readonly dot: Dot
+  /** What it was meant to supersede. */
+  readonly seen: ObjectRecord['context']
+  /** The tags that its record still held. */
+  readonly left: readonly string[]
+}
+
+function acknowledgedWrites({ operations, stores }: Story) {
+  /** The version of each put, by `key tag`. */
   const puts = new Map<string, Dot>()
-  const writes = new Map<Key, { dot: Dot; seen: ObjectRecord['context']; left: string[] }[]>()
+  const writes = new Map<Key, Write[]>()
   for (const operation of operations) {
-    const [{ request }, success] = [operation, successOf(operation)]
+    const { request } = operation
+    const success = successOf(operation)
     if (request.op !== 'put' && request.op !== 'delete') continue
     const dot = success?.op === request.op ? success.dots.at(-1) : undefined
     if (success === undefined || dot === undefined) continue
@@ -68,26 +95,21 @@ function supersededTags({ operations, stores }: Story, plan: Plan) {
       request.op === 'put' ? (record?.siblings ?? []).flatMap(({ state }) => tagsIn(state)) : []
     writes.getOrInsert(request.key, []).push({ dot, seen, left })
   }
-  // The times at which each put was written, by `key tag`. A put with several is not judged: two
-  // coordinators have carried it out, and its client knows only one of the versions.
+  return { puts, writes }
+}
+
+/** The times at which each put to a ticking object was written, by `key tag`. */
+function timesOfPuts({ stores }: Story): Map<string, Set<number>> {
   const times = new Map<string, Set<number>>()
   for (const { key, record } of stores)
-    for (const version of record.siblings)
-      if (
-        TICKING.has(programOf(version.code?.source ?? '')) &&
-        stateOf(version).ticks === undefined
-      )
-        times
-          .getOrInsertComputed(`${key} ${stateOf(version).tag}`, () => new Set())
-          .add(version.writtenAt)
-  return (key: Key, tag: string, { context }: ObjectRecord): boolean => {
-    const put = puts.get(`${key} ${tag}`)
-    if (put === undefined || times.getOrInsertComputed(`${key} ${tag}`, () => new Set()).size > 1)
-      return false
-    return writes
-      .getOrInsert(key, [])
-      .some(({ dot, seen, left }) => knows(seen, put) && knows(context, dot) && !left.includes(tag))
-  }
+    for (const version of record.siblings) {
+      if (!TICKING.has(programOf(version.code?.source ?? ''))) continue
+      const { tag, ticks } = stateOf(version)
+      // A state that has ticked was written by a timer, and not by the put.
+      if (ticks === undefined)
+        times.getOrInsertComputed(`${key} ${tag}`, () => new Set()).add(version.writtenAt)
+    }
+  return times
 }
 
 /** Whether the exception of rule 1 may apply. `born` identifies an object since its creation. */

@@ -19,82 +19,146 @@ import {
   type VersionVector
 } from '@halley/model'
 import { type Plan, quorumOf } from '../plan/plan.ts'
+import type { EventOf } from '../world/trace.ts'
 import { Absences } from './sleepers.ts'
-import type { Checker } from './story.ts'
+import type { Checker, Operation, Story, Violation } from './story.ts'
 import { knowsAll, remembered } from './versions.ts'
 
 /** The version vector of each node's copy of one key. */
 type Disks = Map<NodeId, VersionVector>
 
+const check = 'fresh'
+
 export const fresh: Checker = function* (story, plan) {
-  const { only, byCall } = story
-  const absences = new Absences(story, plan)
-  const disks = new Map<Key, Disks>()
-  /** For each get in flight, the writes that the replicas covered when it began. */
-  const before = new Map<number, Disks>()
-  /** The latest record on each disk, by `node key`. */
-  const latest = new Map<string, ObjectRecord>()
-  /** The nodes that a node has read, by `reader key`. */
-  const reads = new Map<string, { readonly at: Millis; readonly from: NodeId }[]>()
-  for (const event of only('stored', 'damaged', 'asked', 'sent', 'answered')) {
-    if (event.type === 'stored' || event.type === 'damaged') {
-      if (event.type === 'stored' && event.record === undefined && event.forgotten !== true)
-        continue
-      if (event.type === 'stored' && event.record !== undefined)
-        latest.set(`${event.node} ${event.key}`, event.record)
-      const former = disks.get(event.key)?.get(event.node) ?? EMPTY_VECTOR
-      const now = event.type === 'damaged' ? EMPTY_VECTOR : (event.record?.context ?? EMPTY_VECTOR)
-      disks.getOrInsertComputed(event.key, () => new Map()).set(event.node, now)
-      // A copy that is dropped, replaced or damaged during the get does not count. Its versions may
-      // be at homes that cannot be reached.
-      if (event.type === 'damaged' || event.forgotten === true || !knowsAll(now, former))
-        for (const [call, atStart] of before)
-          if (byCall.get(call)?.request.key === event.key) atStart.delete(event.node)
-    } else if (event.type === 'asked') {
-      if (event.request.op === 'get') before.set(event.call, new Map(disks.get(event.request.key)))
-    } else if (event.type === 'sent') {
-      const { node, to, message, at } = event
-      if (message.type === 'read')
-        reads.getOrInsert(`${node} ${message.key}`, []).push({ at, from: to })
-      // The receiver of a request reads the versions that its sender has sent along.
-      if (message.type === 'request' && message.knows !== undefined)
-        reads.getOrInsert(`${to} ${message.request.key}`, []).push({ at, from: node })
-    } else if (event.type === 'answered') {
-      const operation = byCall.get(event.call)
-      const { response } = event
-      if (operation === undefined || !response.ok) continue
-      const { request, answers } = operation
-      if ('context' in request && !knowsAll(response.context, request.context ?? {})) {
-        const message = `call ${event.call} passed a context and was answered with one that knows less`
-        yield { check: 'fresh', message, at: answers[0]?.at ?? event.at }
-      }
-      const known = before.get(event.call)
-      // A retry may get the answer to an earlier attempt.
-      if (response.op !== 'get' || known === undefined || operation.isRetry) continue
-      const { key } = request
-      const during = [response.coordinator, operation.node]
-        .flatMap((reader) => reads.getOrInsert(`${reader} ${key}`, []))
-        .filter(({ at }) => at >= operation.askedAt)
-      const replicas = new Set([response.coordinator, ...during.map(({ from }) => from)])
-      const r = leastR(plan, key)
-      if (replicas.size < r) {
-        const message = `call ${event.call}, a get of ${key}, has read only ${[...replicas].join(' ')}, though R is ${r}`
-        yield { check: 'fresh', message, at: event.at }
-      }
-      // Entries that may have been pruned from the vectors do not count.
-      const reported = new Map(
-        [...known].map(([node, vector]) => [node, remembered(vector, response.context, plan)])
-      )
-      const own = latest.get(`${response.coordinator} ${key}`)
-      // A coordinator that was asked while it slept reads its copy when it wakes.
-      const heardAt = operation.askedAt + operation.stalledMs
-      if (own !== undefined && absences.isFromBefore(own, response.coordinator, heardAt))
-        reported.delete(response.coordinator)
-      const missing = missedEvent(reported, replicas, response.coordinator, r, response.context)
-      if (missing === undefined) continue
-      const message = `call ${event.call}, a get of ${key}, does not know ${missing}, which every quorum of ${[...replicas].join(' ')} knew before`
-      yield { check: 'fresh', message, at: event.at }
+  const freshness = new Freshness(story, plan)
+  for (const event of story.only('stored', 'damaged', 'asked', 'sent', 'answered'))
+    switch (event.type) {
+      case 'stored':
+        freshness.stored(event)
+        break
+      case 'damaged':
+        freshness.lost(event.node, event.key)
+        break
+      case 'asked':
+        freshness.asked(event)
+        break
+      case 'sent':
+        freshness.sent(event)
+        break
+      case 'answered':
+        yield* freshness.answered(event)
     }
+}
+
+/** Follows the disks and the reads through the trace, and judges each answer by them. */
+class Freshness {
+  readonly #plan: Plan
+  readonly #byCall: Story['byCall']
+  readonly #absences: Absences
+  readonly #disks = new Map<Key, Disks>()
+  /** For each get, by its call: the writes that the replicas covered when it began. */
+  readonly #disksAtStart = new Map<number, Disks>()
+  /** The latest record on each disk, by `node key`. */
+  readonly #latest = new Map<string, ObjectRecord>()
+  /** The nodes that a node has read, by `reader key`. */
+  readonly #reads = new Map<string, { readonly at: Millis; readonly from: NodeId }[]>()
+
+  constructor(story: Story, plan: Plan) {
+    this.#plan = plan
+    this.#byCall = story.byCall
+    this.#absences = new Absences(story, plan)
+  }
+
+  stored({ node, key, record, forgotten }: EventOf<'stored'>): void {
+    if (record === undefined) {
+      if (forgotten === true) this.lost(node, key)
+      return
+    }
+    this.#latest.set(`${node} ${key}`, record)
+    const disks = this.#disksOf(key)
+    const hasOnlyGrown = knowsAll(record.context, disks.get(node) ?? EMPTY_VECTOR)
+    disks.set(node, record.context)
+    if (forgotten === true || !hasOnlyGrown) this.#disregard(node, key)
+  }
+
+  /** The node's copy was dropped or damaged. */
+  lost(node: NodeId, key: Key): void {
+    this.#disksOf(key).set(node, EMPTY_VECTOR)
+    this.#disregard(node, key)
+  }
+
+  asked({ call, request }: EventOf<'asked'>): void {
+    if (request.op === 'get') this.#disksAtStart.set(call, new Map(this.#disks.get(request.key)))
+  }
+
+  sent({ node, to, message, at }: EventOf<'sent'>): void {
+    if (message.type === 'read')
+      this.#reads.getOrInsert(`${node} ${message.key}`, []).push({ at, from: to })
+    // The receiver of a request reads the versions that its sender has sent along.
+    if (message.type === 'request' && message.knows !== undefined)
+      this.#reads.getOrInsert(`${to} ${message.request.key}`, []).push({ at, from: node })
+  }
+
+  *answered({ call, response, at }: EventOf<'answered'>): Iterable<Violation> {
+    const operation = this.#byCall.get(call)
+    if (operation === undefined || !response.ok) return
+    const { request, answers } = operation
+    if ('context' in request && !knowsAll(response.context, request.context ?? {})) {
+      const message = `call ${call} passed a context and was answered with one that knows less`
+      yield { check, message, at: answers[0]?.at ?? at }
+    }
+
+    const atStart = this.#disksAtStart.get(call)
+    // A retry may get the answer to an earlier attempt, so it is not judged.
+    if (response.op !== 'get' || atStart === undefined || operation.isRetry) return
+    const { key } = request
+    const { coordinator, context } = response
+    const replicas = this.#replicasRead(operation, coordinator)
+    const names = [...replicas].join(' ')
+    const r = leastR(this.#plan, key)
+    if (replicas.size < r) {
+      const message = `call ${call}, a get of ${key}, has read only ${names}, though R is ${r}`
+      yield { check, message, at }
+    }
+
+    // Entries that may have been pruned from the vectors do not count.
+    const reported = new Map(
+      [...atStart].map(([node, vector]) => [node, remembered(vector, context, this.#plan)])
+    )
+    if (this.#isFromBeforeAbsence(operation, coordinator)) reported.delete(coordinator)
+    const missing = missedEvent(reported, replicas, coordinator, r, context)
+    if (missing === undefined) return
+    const message = `call ${call}, a get of ${key}, does not know ${missing}, which every quorum of ${names} knew before`
+    yield { check, message, at }
+  }
+
+  #disksOf(key: Key): Disks {
+    return this.#disks.getOrInsertComputed(key, () => new Map())
+  }
+
+  /**
+   * A copy that is dropped, replaced or damaged during a get does not count for that get. Its
+   * versions may be at homes that cannot be reached.
+   */
+  #disregard(node: NodeId, key: Key): void {
+    for (const [call, atStart] of this.#disksAtStart)
+      if (this.#byCall.get(call)?.request.key === key) atStart.delete(node)
+  }
+
+  /** The coordinator, and the nodes that it or the client's node has read since the get began. */
+  #replicasRead({ node, request, askedAt }: Operation, coordinator: NodeId): Set<NodeId> {
+    const reads = [coordinator, node]
+      .flatMap((reader) => this.#reads.get(`${reader} ${request.key}`) ?? [])
+      .filter(({ at }) => at >= askedAt)
+    return new Set([coordinator, ...reads.map(({ from }) => from)])
+  }
+
+  /** Whether the coordinator has been away past the grace time since its copy was written. */
+  #isFromBeforeAbsence({ request, askedAt, stalledMs }: Operation, coordinator: NodeId): boolean {
+    const own = this.#latest.get(`${coordinator} ${request.key}`)
+    // A coordinator that was asked while it slept reads its copy when it wakes.
+    const heardAt = askedAt + stalledMs
+    return own !== undefined && this.#absences.isFromBefore(own, coordinator, heardAt)
   }
 }
 

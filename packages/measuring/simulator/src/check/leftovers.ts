@@ -4,106 +4,156 @@
 // There are four exceptions, all about the grace time, for which tombstones are kept. A copy that
 // is "set aside" is no longer served, but stays on the disk for the operator.
 //
-// - The object was deleted or has expired, and the grace time has passed.
-// - The copy is older than the grace time, no home knows any of its versions, each of them has been
-//   superseded, and it is set aside.
-// - The copy is from before the node slept past the grace time, no home that stayed up knows any of
-//   its versions, enough homes were up ever since it was written, and it is set aside.
-// - On an open network, the copy is older than the grace time, and two homes have superseded all
-//   its versions.
+// 1. The object was deleted or has expired, and the grace time has passed.
+// 2. The copy is older than the grace time, no home knows any of its versions, each of them has
+//    been superseded, and it is set aside.
+// 3. The copy is from before the node slept past the grace time, no home that stayed up knows any
+//    of its versions, enough homes were up ever since it was written, and it is set aside.
+// 4. On an open network, the copy is older than the grace time, and two homes have superseded all
+//    its versions.
 //
 // On an open network, a home beyond the default N may also lack the copy, if another home has its
 // writes and later ones. Such a home refuses the copy just as it would if the object had lowered
 // its N (dht/replication/src/repair/vouching.ts).
 
 import type { Millis } from '@halley/basics'
-import type { Dot, Key, NodeId, ObjectRecord } from '@halley/model'
-import { quorumOf } from '../plan/plan.ts'
+import type { Key, NodeId, ObjectRecord } from '@halley/model'
+import { type Plan, quorumOf } from '../plan/plan.ts'
 import { readingOf, TRUE_CLOCK } from '../world/clock.ts'
+import type { EventOf } from '../world/trace.ts'
 import { Absences, fewestWitnesses, WITNESSES } from './sleepers.ts'
-import type { Checker } from './story.ts'
+import type { Checker, Story, Violation } from './story.ts'
 import { knows, knowsAll, remembered, supersedes, unlessPurgeable } from './versions.ts'
 
 export const leftovers: Checker = function* (story, plan) {
-  const { only, damages } = story
-  /**
-   * By `node key`: the copy on each disk, the last copy that was purged there, and the preference
-   * lists that the node has found.
-   */
-  const disks = new Map<string, ObjectRecord>()
-  const purged = new Map<string, ObjectRecord>()
-  const lists = new Map<string, { readonly at: Millis; readonly list: readonly NodeId[] }[]>()
-  const recordsEver = new Map<Key, ObjectRecord[]>()
-  const { graceMs, isOpenNetwork, quorum } = plan.world.node
-  const absences = new Absences(story, plan)
-  const isKnownToAny = (homes: readonly NodeId[], key: Key, { siblings }: ObjectRecord): boolean =>
-    homes.some((home) =>
-      siblings.some(({ dot }) => knows(disks.get(`${home} ${key}`)?.context ?? {}, dot))
-    )
-  const wasSuperseded = (key: Key, dot: Dot): boolean =>
-    recordsEver.getOrInsert(key, []).some((record) => supersedes(record, dot))
-  const isOldAndSuperseded = (key: Key, { siblings }: ObjectRecord, at: number): boolean =>
-    siblings.every(
-      ({ writtenAt }) => writtenAt + graceMs <= readingOf(TRUE_CLOCK, at) + CLOCKS_APART_MS
-    ) && siblings.every(({ dot }) => wasSuperseded(key, dot))
-  /** The third exception above. `isOldAndSuperseded` is the second. */
-  const isGivenUp = (
-    node: NodeId,
-    homes: readonly NodeId[],
-    key: Key,
-    before: ObjectRecord,
-    at: number
-  ): boolean =>
-    absences.isFromBefore(before, node, at) &&
-    homes.filter((home) => absences.isWitness(home, before)).length >= fewestWitnesses(plan, key)
-  const holdsAll = (home: NodeId, key: Key, { context }: ObjectRecord): boolean => {
-    // A home may purge its tombstone just after it has confirmed that it has the leftover's writes.
-    const known = (disks.get(`${home} ${key}`) ?? purged.get(`${home} ${key}`))?.context ?? {}
-    return damages.has(`${home} ${key}`) || knowsAll(known, remembered(context, known, plan))
+  const copies = new Copies(story, plan)
+  for (const event of story.only('located', 'stored'))
+    if (event.type === 'located') copies.located(event)
+    else yield* copies.stored(event)
+}
+
+/** Follows the copies on all disks through the trace, and judges each one that is dropped. */
+class Copies {
+  readonly #story: Story
+  readonly #plan: Plan
+  readonly #absences: Absences
+  /** The copy on each disk, by `node key`. */
+  readonly #disks = new Map<string, ObjectRecord>()
+  /** The last copy that was purged from each disk, by `node key`. */
+  readonly #purged = new Map<string, ObjectRecord>()
+  /** The preference lists that each node has found, by `node key`. */
+  readonly #lists = new Map<string, EventOf<'located'>[]>()
+  readonly #recordsEver = new Map<Key, ObjectRecord[]>()
+
+  constructor(story: Story, plan: Plan) {
+    this.#story = story
+    this.#plan = plan
+    this.#absences = new Absences(story, plan)
   }
-  // Whether the home has all writes of the record, and later ones too.
-  const isAhead = (home: NodeId, key: Key, record: ObjectRecord): boolean =>
-    holdsAll(home, key, record) &&
-    !knowsAll(record.context, disks.get(`${home} ${key}`)?.context ?? {})
-  const hasSupersededAll = (home: NodeId, key: Key, { siblings }: ObjectRecord): boolean => {
-    const record = disks.get(`${home} ${key}`) ?? purged.get(`${home} ${key}`)
-    return record !== undefined && siblings.every(({ dot }) => supersedes(record, dot))
+
+  located(event: EventOf<'located'>): void {
+    this.#lists.getOrInsert(`${event.node} ${event.key}`, []).push(event)
   }
-  for (const event of only('located', 'stored')) {
-    if (event.type === 'located') lists.getOrInsert(`${event.node} ${event.key}`, []).push(event)
-    if (event.type !== 'stored') continue
-    const { node, key, record, at, askedAt } = event
+
+  *stored(event: EventOf<'stored'>): Iterable<Violation> {
+    const { node, key, record, at } = event
     const name = `${node} ${key}`
-    const held = disks.get(name)
+    const held = this.#disks.get(name)
     if (record !== undefined) {
-      disks.set(name, record)
-      recordsEver.getOrInsert(key, []).push(record)
+      this.#disks.set(name, record)
+      this.#recordsEver.getOrInsert(key, []).push(record)
     }
-    if (event.forgotten !== true) continue
-    disks.delete(name)
-    const before = unlessPurgeable(held, plan, story.clocks.latest(at))
-    if (held !== undefined && before !== held) purged.set(name, held)
-    // The homes are those that the node knew of when it began to drop the copy.
-    const known = lists.get(name)?.findLast((located) => located.at <= askedAt)?.list ?? []
-    // The tombstone of a key that had no object has the nodes' N, whatever the puts of the plan ask
-    // for.
-    const { n } = held?.siblings.every((version) => version.quorum === undefined)
-      ? quorum
-      : quorumOf(plan, key)
-    const homes = known.slice(0, n)
-    if (homes.includes(node) || damages.has(name)) continue
-    const isOutdated = homes.some((home) => isAhead(home, key, before))
-    const needed = isOpenNetwork === true && isOutdated ? homes.slice(0, quorum.n) : homes
-    const missing = needed.filter((home) => !holdsAll(home, key, before))
-    if (missing.length === 0) continue
-    const superseding = homes.filter((home) => hasSupersededAll(home, key, before))
-    if (isOpenNetwork && superseding.length >= WITNESSES && isOldAndSuperseded(key, before, at))
-      continue
-    const mayGo = isOldAndSuperseded(key, before, at) || isGivenUp(node, homes, key, before, at)
-    const awake = homes.filter((home) => !absences.wasAway(home))
-    if (mayGo && event.isSetAside && !isKnownToAny(awake, key, before)) continue
+    if (event.forgotten !== true) return
+    this.#disks.delete(name)
+    // Exception 1: a copy that may be purged counts as empty, so no home can lack a part of it.
+    const dropped = unlessPurgeable(held, this.#plan, this.#story.clocks.latest(at))
+    const isPurged = held !== undefined && dropped !== held
+    if (isPurged) this.#purged.set(name, held)
+
+    const homes = this.#homesOf(event, held)
+    if (homes.includes(node) || this.#story.damages.has(name)) return
+    const missing = this.#homesThatLack(homes, key, dropped)
+    if (missing.length === 0 || this.#isExcused(event, homes, dropped)) return
     const message = `${node} drops its copy of ${key}, though these homes lack a part of it: ${missing.join(' ')}`
     yield { check: 'leftovers', message, at }
+  }
+
+  /** The homes that the node knew of when it began to drop its copy, `held`. */
+  #homesOf({ node, key, askedAt }: EventOf<'stored'>, held: ObjectRecord | undefined): NodeId[] {
+    const located = this.#lists.get(`${node} ${key}`)?.findLast(({ at }) => at <= askedAt)
+    // The tombstone of a key that had no object has the nodes' N, whatever the puts of the plan ask
+    // for.
+    const hasDefaultQuorum = held?.siblings.every(({ quorum }) => quorum === undefined)
+    const { n } = hasDefaultQuorum ? this.#plan.world.node.quorum : quorumOf(this.#plan, key)
+    return (located?.list ?? []).slice(0, n)
+  }
+
+  /** The homes that should have all writes of the dropped copy, and do not. */
+  #homesThatLack(homes: readonly NodeId[], key: Key, dropped: ObjectRecord): NodeId[] {
+    const { isOpenNetwork, quorum } = this.#plan.world.node
+    const isOutdated = homes.some((home) => this.#isAhead(home, key, dropped))
+    const needed = isOpenNetwork === true && isOutdated ? homes.slice(0, quorum.n) : homes
+    return needed.filter((home) => !this.#holdsAll(home, key, dropped))
+  }
+
+  /** Whether exception 2, 3 or 4 applies. */
+  #isExcused(event: EventOf<'stored'>, homes: readonly NodeId[], dropped: ObjectRecord): boolean {
+    const { node, key, at, isSetAside } = event
+    const isObsolete = this.#isOldAndSuperseded(key, dropped, at)
+    // Exception 4.
+    const superseding = homes.filter((home) => this.#hasSupersededAll(home, key, dropped))
+    if (this.#plan.world.node.isOpenNetwork && superseding.length >= WITNESSES && isObsolete)
+      return true
+    // Exceptions 2 and 3 both need a copy that is set aside, and unknown to the homes that stayed
+    // up.
+    const awake = homes.filter((home) => !this.#absences.wasAway(home))
+    if (!isSetAside || awake.some((home) => this.#knowsAny(home, key, dropped))) return false
+    // Exception 2.
+    if (isObsolete) return true
+    // Exception 3.
+    if (!this.#absences.isFromBefore(dropped, node, at)) return false
+    const witnesses = homes.filter((home) => this.#absences.isWitness(home, dropped))
+    return witnesses.length >= fewestWitnesses(this.#plan, key)
+  }
+
+  #isOldAndSuperseded(key: Key, { siblings }: ObjectRecord, at: Millis): boolean {
+    const { graceMs } = this.#plan.world.node
+    const latestNow = readingOf(TRUE_CLOCK, at) + CLOCKS_APART_MS
+    const records = this.#recordsEver.get(key) ?? []
+    return (
+      siblings.every(({ writtenAt }) => writtenAt + graceMs <= latestNow) &&
+      siblings.every(({ dot }) => records.some((record) => supersedes(record, dot)))
+    )
+  }
+
+  #knowsAny(home: NodeId, key: Key, { siblings }: ObjectRecord): boolean {
+    const known = this.#disks.get(`${home} ${key}`)?.context ?? {}
+    return siblings.some(({ dot }) => knows(known, dot))
+  }
+
+  #holdsAll(home: NodeId, key: Key, { context }: ObjectRecord): boolean {
+    if (this.#story.damages.has(`${home} ${key}`)) return true
+    const known = this.#lastCopy(home, key)?.context ?? {}
+    return knowsAll(known, remembered(context, known, this.#plan))
+  }
+
+  /** Whether the home has all writes of the record, and later ones too. */
+  #isAhead(home: NodeId, key: Key, record: ObjectRecord): boolean {
+    const known = this.#disks.get(`${home} ${key}`)?.context ?? {}
+    return this.#holdsAll(home, key, record) && !knowsAll(record.context, known)
+  }
+
+  #hasSupersededAll(home: NodeId, key: Key, { siblings }: ObjectRecord): boolean {
+    const record = this.#lastCopy(home, key)
+    return record !== undefined && siblings.every(({ dot }) => supersedes(record, dot))
+  }
+
+  /**
+   * A purged copy counts too, because a home may purge its tombstone just after it has confirmed
+   * that it has the leftover's writes.
+   */
+  #lastCopy(home: NodeId, key: Key): ObjectRecord | undefined {
+    return this.#disks.get(`${home} ${key}`) ?? this.#purged.get(`${home} ${key}`)
   }
 }
 

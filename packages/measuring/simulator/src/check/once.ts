@@ -32,9 +32,10 @@ import { derivedVersions, maxClockSkew, mayResurrect, nameOf } from './versions.
 
 export const once: Checker = (story, plan) => [...ledgerRuns(story, plan), ...blindDeletes(story)]
 
-/** A first attempt that was still in flight when the last retry of its call was sent. */
+/** A first attempt that was still in flight when its client began to retry. */
 export interface Overtaken {
   readonly first: Operation
+  /** The last retry of the call. */
   readonly retry: Operation
 }
 
@@ -50,12 +51,12 @@ export function overtaken({ byCall, starts }: Story): Overtaken[] {
       if (first === undefined || retry === undefined) return []
       const endedAt = endOf(first)
       const servedBy = successOf(first)?.coordinator
-      const sentAt = (retries[0] as Operation).askedAt
+      const retriedAt = (retries[0] as Operation).askedAt
       const isRemembered =
         servedBy !== undefined &&
         servedBy === successOf(retry)?.coordinator &&
-        !starts.some(({ node, at }) => node === servedBy && at > sentAt && at < endedAt)
-      return sentAt < endedAt && !isRemembered ? [{ first, retry }] : []
+        !starts.some(({ node, at }) => node === servedBy && at > retriedAt && at < endedAt)
+      return retriedAt < endedAt && !isRemembered ? [{ first, retry }] : []
     }
   )
 }
@@ -90,62 +91,85 @@ export function missesOtherWriters(plan: Plan): boolean {
   return maxClockSkew(plan) > SKEW_MS || mayResurrect(plan)
 }
 
-/** Reports each call that has changed the ledger again without one of the excuses above. */
-function ledgerRuns(story: Story, plan: Plan): Violation[] {
-  const missesOthers = missesOtherWriters(plan)
-  const late = overtaken(story)
-  const isOvertaken = (call: string, node: NodeId): boolean =>
-    late.some(
-      ({ first }) => callOf(first) === call && (successOf(first)?.coordinator ?? node) === node
-    )
-  /** The vector of the record in which a call first took effect. */
-  const firstRuns = new Map<string, VersionVector>()
-  const violations = new Map<string, Violation>()
-  // The versions that need no check. At first these are the ones that nodes have derived by
-  // themselves: a stored merge without onMerge repeats a state, including the name of its last
-  // call, but runs nothing.
-  const seen = derivedVersions(story.only('sent', 'stored'))
-  /** The record in which a node first showed a version that a call had made, by `node call`. */
-  const made = new Map<string, { readonly record: ObjectRecord; readonly at: Millis }>()
-  const checkRecord = (node: NodeId, record: ObjectRecord, at: Millis): void => {
+/** A version of the ledger that a call has made, with the record in which it first appeared. */
+interface LedgerVersion {
+  readonly name: string
+  /** The name of the call (`callOf`). */
+  readonly call: string
+  readonly ledger: Properties
+  /** The node that ran the call. */
+  readonly node: NodeId
+  readonly record: ObjectRecord
+  readonly at: Millis
+}
+
+/**
+ * Reports each call that has changed the ledger again. A run is a repeat if its node has run the
+ * call before, or if the ledger itself shows an earlier run. A repeat is excused only if it is an
+ * overtaken attempt, at a node that neither remembers an earlier run nor can find its receipt.
+ */
+function* ledgerRuns(story: Story, plan: Plan): Iterable<Violation> {
+  const seesOtherWriters = !missesOtherWriters(plan)
+  const overtakenAttempts = overtaken(story).map(({ first }) => first)
+  /** The first version that each call has made, at any node. */
+  const firstAnywhere = new Map<string, LedgerVersion>()
+  /** The latest version that each call has made at each node. The key names the node and call. */
+  const latestAtNode = new Map<string, LedgerVersion>()
+  const reported = new Set<string>()
+  for (const version of ledgerVersions(story)) {
+    const { name, call, ledger, node, record, at } = version
+    const first = firstAnywhere.getOrInsert(call, version)
+    const previous = latestAtNode.get(`${node} ${call}`)
+    latestAtNode.set(`${node} ${call}`, version)
+
+    // Versions in the same record come from one run, which makes a version for each sibling.
+    const hasRunHere = previous !== undefined && previous.record !== record
+    const showsEarlierRun = seesOtherWriters && runsIn(ledger)[call] !== 1
+    const isRepeat = hasRunHere || showsEarlierRun
+    if (!isRepeat || reported.has(call)) continue
+
+    const remembersRun = hasRunHere && !hasRestarted(story, node, previous.at, at)
+    const isExcused =
+      !remembersRun &&
+      missesReceipt(record.context, first.record.context, plan) &&
+      overtakenAttempts.some((attempt) => callOf(attempt) === call && mayHaveRunAt(attempt, node))
+    if (isExcused) continue
+    reported.add(call)
+    yield { check: 'once', message: `${node} carries out ${call} again, as ${name}`, at }
+  }
+}
+
+/** The versions that calls have made. The node that first sends or stores one has made it. */
+function* ledgerVersions({ only }: Story): Iterable<LedgerVersion> {
+  // The versions to skip. At first these are the ones that nodes have derived by themselves: a
+  // stored merge without onMerge repeats a state, including the name of its last call, but runs
+  // nothing.
+  const seen = derivedVersions(only('sent', 'stored'))
+  for (const event of only('sent', 'stored')) {
+    const written =
+      event.type === 'sent' && event.message.type === 'write' ? event.message : undefined
+    const { key, record } = event.type === 'stored' ? event : (written ?? {})
+    if (key !== LEDGER || record === undefined) continue
     for (const { dot, state, kind } of record.siblings) {
       const name = nameOf(LEDGER, dot)
       if (kind !== 'value' || seen.has(name)) continue
       seen.add(name)
       const ledger = decodeValue(state) as Properties
       const call = ledger.last
-      if (typeof call !== 'string') continue
-      // One run may make several versions: one for each sibling.
-      const before = made.get(`${node} ${call}`) ?? { record, at }
-      made.set(`${node} ${call}`, { record, at })
-      const firstRun = firstRuns.get(call) ?? record.context
-      firstRuns.set(call, firstRun)
-      const isAgainHere = before.record !== record
-      // A node's first run of a call is wrong only if the ledger shows an earlier run, which the
-      // node had to notice.
-      const isFirstRunAllowed = missesOthers || runsIn(ledger)[call] === 1
-      if (violations.has(call) || (!isAgainHere && isFirstRunAllowed)) continue
-      const hasRestarted = story.starts.some(
-        (start) => start.node === node && start.at > before.at && start.at <= at
-      )
-      const isUnaware =
-        (!isAgainHere || hasRestarted) && missesReceipt(record.context, firstRun, plan)
-      if (isUnaware && isOvertaken(call, node)) continue
-      violations.set(call, {
-        check: 'once',
-        message: `${node} carries out ${call} again, as ${name}`,
-        at
-      })
+      if (typeof call === 'string')
+        yield { name, call, ledger, node: event.node, record, at: event.at }
     }
   }
-  // The node that first sends or stores a version has made it.
-  for (const event of story.only('sent', 'stored')) {
-    const written =
-      event.type === 'sent' && event.message.type === 'write' ? event.message : undefined
-    const { key, record } = event.type === 'stored' ? event : (written ?? {})
-    if (key === LEDGER && record !== undefined) checkRecord(event.node, record, event.at)
-  }
-  return [...violations.values()]
+}
+
+function hasRestarted({ starts }: Story, node: NodeId, after: Millis, until: Millis): boolean {
+  return starts.some((start) => start.node === node && start.at > after && start.at <= until)
+}
+
+/** Only a successful answer names its coordinator. Any other attempt may have run at any node. */
+function mayHaveRunAt(attempt: Operation, node: NodeId): boolean {
+  const coordinator = successOf(attempt)?.coordinator
+  return coordinator === undefined || coordinator === node
 }
 
 /** The name under which the ledger counts a call: the payload of a get, or the tag of a put. */

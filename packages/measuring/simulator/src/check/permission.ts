@@ -11,6 +11,7 @@
 //    gives the permission back.
 // 3. A delete without a context needs permission, unless the coordinator is also the origin.
 import type { ClientRequest, NodeId } from '@halley/model'
+import type { EventOf } from '../world/trace.ts'
 import { type Checker, type Story, successOf, type Violation } from './story.ts'
 
 /** One handing of a request to a coordinator. */
@@ -24,55 +25,58 @@ type Holders = Map<ClientRequest, NodeId>
 
 const check = 'permission'
 
-export const permission: Checker = (story, plan) => {
+export const permission: Checker = function* (story, plan) {
   // Requests are compared by identity, which is lost when messages are encoded.
-  if (plan.world.bytes) return []
-  const holders: Holders = new Map()
-  return [...secondPermissions(story, holders), ...deletesWithoutPermission(story, holders)]
+  if (plan.world.bytes) return
+  const permissions = new Permissions()
+  for (const event of story.only('received', 'sent'))
+    if (event.type === 'received') permissions.received(event)
+    else yield* permissions.sent(event)
+  yield* deletesWithoutPermission(story, permissions.holders)
 }
 
-/** Rules 1 and 2. It also fills `holders`, so it has to run to its end before rule 3 is checked. */
-function* secondPermissions({ only }: Story, holders: Holders): Iterable<Violation> {
+/** Follows the messages of the origins, and checks rules 1 and 2. `node` is always the origin. */
+class Permissions {
+  readonly holders: Holders = new Map()
   /** By the origin and the id of its message `request`. */
-  const handovers = new Map<string, Handover>()
+  readonly #handovers = new Map<string, Handover>()
   /**
    * The handover that each message `confirm` is about, by the origin, the coordinator and the id of
    * that message.
    */
-  const asked = new Map<string, Handover | undefined>()
-  for (const event of only('received', 'sent')) {
-    const { node, message, at } = event
-    if (event.type === 'received') {
-      if (message.type === 'confirm')
-        asked.set(
-          `${node} ${event.from} ${message.id}`,
-          handovers.get(`${node} ${message.request}`)
-        )
-      if (message.type !== 'response' || message.response.ok) continue
-      const handover = handovers.get(`${node} ${message.id}`)
-      if (handover === undefined || message.response.failure.details?.declined === undefined)
-        continue
+  readonly #asked = new Map<string, Handover | undefined>()
+
+  received({ node, from, message }: EventOf<'received'>): void {
+    if (message.type === 'confirm') {
+      const handover = this.#handovers.get(`${node} ${message.request}`)
+      this.#asked.set(`${node} ${from} ${message.id}`, handover)
+    } else if (message.type === 'response' && !message.response.ok) {
+      const handover = this.#handovers.get(`${node} ${message.id}`)
+      if (handover === undefined || message.response.failure.details?.declined === undefined) return
       handover.isDeclined = true
-      if (holders.get(handover.request) === event.from) holders.delete(handover.request)
-    } else if (message.type === 'request') {
+      if (this.holders.get(handover.request) === from) this.holders.delete(handover.request)
+    }
+  }
+
+  *sent({ node, to, message, at }: EventOf<'sent'>): Iterable<Violation> {
+    if (message.type === 'request') {
       const { id, request } = message
-      handovers.set(`${node} ${id}`, { request, isDeclined: false })
-      if (!holders.has(request)) continue
-      const problem = `${node} asks ${event.to} to ${request.op}, although ${holders.get(request)} has permission to write`
+      this.#handovers.set(`${node} ${id}`, { request, isDeclined: false })
+      const holder = this.holders.get(request)
+      if (holder === undefined) return
+      const problem = `${node} asks ${to} to ${request.op}, although ${holder} has permission to write`
       yield { check, message: problem, at }
     } else if (message.type === 'confirmed') {
-      const handover = asked.get(`${node} ${event.to} ${message.id}`)
-      if (handover === undefined) continue
-      const holder = holders.get(handover.request)
-      if (holder !== undefined)
-        yield {
-          check,
-          message: `${node} gives ${event.to} permission to write, although ${holder} has it`,
-          at
-        }
+      const handover = this.#asked.get(`${node} ${to} ${message.id}`)
+      if (handover === undefined) return
+      const holder = this.holders.get(handover.request)
+      if (holder !== undefined) {
+        const problem = `${node} gives ${to} permission to write, although ${holder} has it`
+        yield { check, message: problem, at }
+      }
       // A permission does not count if the coordinator has declined the request already. That
       // happens at a paused origin, which receives the refusal before it sends the permission.
-      if (!handover.isDeclined) holders.set(handover.request, event.to)
+      if (!handover.isDeclined) this.holders.set(handover.request, to)
     }
   }
 }
@@ -88,12 +92,11 @@ function* deletesWithoutPermission({ byCall }: Story, holders: Holders): Iterabl
       if (success?.op !== 'delete' || success.dots.length === 0 || 'context' in attempt.request)
         continue
       const { coordinator } = success
-      const message = `${coordinator} deleted for call ${attempt.call} without permission`
-      if (
-        !attempts.some(
-          ({ node, request }) => node === coordinator || holders.get(request) === coordinator
-        )
+      const wasPermitted = attempts.some(
+        ({ node, request }) => node === coordinator || holders.get(request) === coordinator
       )
-        yield { check, message, at: attempt.askedAt }
+      if (wasPermitted) continue
+      const message = `${coordinator} deleted for call ${attempt.call} without permission`
+      yield { check, message, at: attempt.askedAt }
     }
 }

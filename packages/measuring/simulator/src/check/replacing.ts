@@ -9,7 +9,14 @@
 // acknowledged.ts checks that it does not undo a write that began after it had ended.
 import { isCalm, type Plan, plainKeysOf, quorumOf } from '../plan/plan.ts'
 import { missesOtherWriters, missesReceipt, overtaken } from './once.ts'
-import { type Checker, endOf, type Operation, successOf } from './story.ts'
+import {
+  type Checker,
+  endOf,
+  type Operation,
+  type Story,
+  successOf,
+  type Violation
+} from './story.ts'
 import { TagHistory, tagOf, tagsIn } from './tags.ts'
 import { knows, nameOf } from './versions.ts'
 
@@ -22,6 +29,12 @@ export const replacing: Checker = function* (story, plan) {
       request.op === 'put' && request.context === undefined && plainKeys.has(request.key)
   )
   if (puts.length === 0) return
+  yield* secondRuns(puts, story, plan)
+  if (isCalm(plan)) yield* replacedValuesShown(puts, story, plan)
+}
+
+/** Rule 1. */
+function* secondRuns(puts: readonly Operation[], story: Story, plan: Plan): Iterable<Violation> {
   const tags = new TagHistory(story)
   const late = overtaken(story)
   for (const { call, id, request, isRetry, askedAt } of puts) {
@@ -37,7 +50,14 @@ export const replacing: Checker = function* (story, plan) {
       yield { check, message, at: askedAt }
     }
   }
-  if (!isCalm(plan)) return
+}
+
+/** Rule 2. A retry is not judged, because it may get the answer to an earlier attempt. */
+function* replacedValuesShown(
+  puts: readonly Operation[],
+  story: Story,
+  plan: Plan
+): Iterable<Violation> {
   const writes = story.operations.filter(({ request }) => request.op !== 'get')
   for (const get of story.operations) {
     const success = successOf(get)

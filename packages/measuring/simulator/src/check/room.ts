@@ -21,10 +21,10 @@ import {
   type OwnerMark,
   type Sibling
 } from '@halley/model'
-import { hasSmallQuotas, isRoomy, quorumOf } from '../plan/plan.ts'
+import { hasSmallQuotas, isRoomy, type Plan, quorumOf } from '../plan/plan.ts'
 import { type Copy, NO_COPY } from '../world/disk.ts'
-import type { TraceEvent } from '../world/trace.ts'
-import { type Checker, successOf, type Violation } from './story.ts'
+import type { EventOf } from '../world/trace.ts'
+import { type Checker, type Story, successOf, type Violation } from './story.ts'
 import { holds, knows, mayResurrect, nameOf, supersedes } from './versions.ts'
 
 /**
@@ -38,74 +38,101 @@ const FULL_FOR_MS = 10_000
 const ALL: OwnerMark = -1
 
 /** Reports a coordinator that made an object larger although it was over a quota. */
-export const room: Checker = function* ({ only, authors }, plan) {
+export const room: Checker = function* (story, plan) {
   if (!hasSmallQuotas(plan)) return
-  const options = plan.world.node
+  for (const store of storesOf(story))
+    if (!isRoomy(plan, store.event.node) && needsRoom(store)) yield* growthOverQuota(store, plan)
+}
+
+/** A store, with what is known at its time. */
+interface Store {
+  readonly event: EventOf<'stored'>
+  /** The node's disk, just after the store. */
+  readonly usage: DiskUsage
+  readonly change: Change
+  /** The new versions that the storing node has made itself. */
+  readonly madeHere: readonly Sibling[]
+  /** All records of the key that any disk has held so far. */
+  readonly records: readonly ObjectRecord[]
+}
+
+/**
+ * The stores until the quotas are raised. Each must be judged before the next is taken, because
+ * `usage` and `records` keep changing.
+ */
+function* storesOf({ only, authors }: Story): Iterable<Store> {
   const disks = new Map<NodeId, DiskUsage>()
-  /** All records that any disk ever held, by key. */
-  const records = new Map<string, ObjectRecord[]>()
-  /**
-   * Versions that are not new to the node that made them (their author): it has stored them, or has
-   * failed to. After a failed store, a version may come back from the nodes that received it.
-   */
-  const seen = new Set<string>()
-  /** Versions that were sent to other nodes, by `node key` of their authors. */
-  const sent = new Map<string, Set<string>>()
+  const recordsByKey = new Map<string, ObjectRecord[]>()
+  const own = new OwnVersions(authors)
   for (const event of only('started', 'clock', 'paused', 'sent', 'unstored', 'stored', 'phase')) {
-    if (event.type === 'phase' && event.name === 'room') break
-    const { node, at } = event
-    const usage = disks.getOrInsertComputed(node, () => new DiskUsage())
-    if (event.type === 'started' || event.type === 'clock') usage.begin(at)
-    if (event.type === 'paused') usage.begin(at + event.ms)
-    if (event.type === 'sent' && event.message.type === 'write') {
-      const { key, record } = event.message
-      const names = sent.getOrInsertComputed(`${node} ${key}`, () => new Set())
-      for (const { dot } of record.siblings)
-        if (authors.get(nameOf(key, dot)) === node) names.add(nameOf(key, dot))
+    const usage = disks.getOrInsertComputed(event.node, () => new DiskUsage())
+    switch (event.type) {
+      case 'phase':
+        if (event.name === 'room') return
+        break
+      case 'started':
+      case 'clock':
+        usage.begin(event.at)
+        break
+      case 'paused':
+        usage.begin(event.at + event.ms)
+        break
+      case 'sent':
+        own.sent(event)
+        break
+      case 'unstored':
+        own.unstored(event)
+        break
+      case 'stored': {
+        const madeHere = own.stored(event)
+        const change = usage.store(event)
+        const records = recordsByKey.getOrInsert(event.key, [])
+        if (event.record !== undefined) records.push(event.record)
+        yield { event, usage, change, madeHere, records }
+      }
     }
-    if (event.type === 'unstored')
-      for (const name of sent.getOrInsertComputed(`${node} ${event.key}`, () => new Set()))
-        seen.add(name)
-    if (event.type !== 'stored') continue
-    const { key, record } = event
-    const madeHere = (record?.siblings ?? []).filter(({ dot }) => {
-      const name = nameOf(key, dot)
-      return authors.get(name) === node && !seen.has(name)
-    })
-    for (const { dot } of madeHere) seen.add(nameOf(key, dot))
-    const change = usage.store(event)
-    const ever = records.getOrInsert(key, [])
-    if (record !== undefined) ever.push(record)
-    if (isRoomy(plan, node)) continue
-    // Only this node's own writes are judged. A store with versions that it has not made comes from
-    // another coordinator. A store without a record changes the local state, and is always its own.
-    if (record !== undefined && (madeHere.length === 0 || madeHere.length < change.versions))
-      continue
-    if (madeHere.length > 0 && madeHere.every(({ kind }) => kind === 'tombstone')) continue
-    for (const [owner, bytes] of change.grown) {
-      if (owner === NO_OWNER || bytes <= 0) continue
-      const allowed = owner === ALL ? options.storageBytes : options.ownerStorageBytes
-      // The period begins no later than the store did (`askedAt`), because a store that a broken
-      // disk has refused may still turn up after the next crash.
-      const min = usage.min(owner, Math.min(at - FULL_FOR_MS, event.askedAt))
-      if (min <= allowed) continue
-      // The growth is allowed if the new versions replace at least as much at other nodes.
-      // The coordinator can have read only records that do not know its new versions yet.
-      const earlier = ever.filter(({ context }) => !madeHere.some(({ dot }) => knows(context, dot)))
-      const replaced = replacedRemotely(
-        usage.copyOf(key).record,
-        change.before,
-        earlier,
-        mayResurrect(plan)
-      )
-      if (bytes <= (sumsOf(replaced, null).get(owner) ?? 0)) continue
-      const what =
-        record === undefined
-          ? `keeps more local state of ${key}`
-          : `makes a version of ${key} that takes more`
-      const message = `${node} ${what}, though ${min} bytes were there for a while and ${allowed} may be`
-      yield { check: 'room', message, at }
-    }
+  }
+}
+
+/** Whether the quotas apply to a store. They apply to a node's own writes, except its deletes. */
+function needsRoom({ event, change, madeHere }: Store): boolean {
+  // A store without a record changes the local state, and is always the node's own.
+  if (event.record === undefined) return true
+  // A store with versions that the node has not made comes from another coordinator.
+  if (madeHere.length === 0 || madeHere.length < change.versions) return false
+  return madeHere.some(({ kind }) => kind !== 'tombstone')
+}
+
+/** Reports each quota under which the store takes more room, although it was exceeded already. */
+function* growthOverQuota(store: Store, plan: Plan): Iterable<Violation> {
+  const { event, usage, change, madeHere, records } = store
+  const { node, key, record, at, askedAt } = event
+  const options = plan.world.node
+  for (const [owner, bytes] of change.grown) {
+    if (owner === NO_OWNER || bytes <= 0) continue
+    const allowed = owner === ALL ? options.storageBytes : options.ownerStorageBytes
+    // The period begins no later than the store did (`askedAt`), because a store that a broken disk
+    // has refused may still turn up after the next crash.
+    const min = usage.min(owner, Math.min(at - FULL_FOR_MS, askedAt))
+    if (min <= allowed) continue
+    // The growth is allowed if the new versions replace at least as much at other nodes.
+    // The coordinator can have read only records that do not know its new versions yet.
+    const earlier = records.filter(
+      ({ context }) => !madeHere.some(({ dot }) => knows(context, dot))
+    )
+    const replaced = replacedRemotely(
+      usage.copyOf(key).record,
+      change.before,
+      earlier,
+      mayResurrect(plan)
+    )
+    if (bytes <= (sumsOf(replaced, null).get(owner) ?? 0)) continue
+    const what =
+      record === undefined
+        ? `keeps more local state of ${key}`
+        : `makes a version of ${key} that takes more`
+    const message = `${node} ${what}, though ${min} bytes were there for a while and ${allowed} may be`
+    yield { check: 'room', message, at }
   }
 }
 
@@ -196,6 +223,45 @@ interface Change {
   readonly versions: number
 }
 
+/** Tells which versions in a store are new writes of the storing node, their author. */
+class OwnVersions {
+  readonly #authors: Story['authors']
+  /** Versions that are not new to their author: it has stored them, or has failed to. */
+  readonly #seen = new Set<string>()
+  /** Versions that were sent to other nodes, by `node key` of their authors. */
+  readonly #sent = new Map<string, Set<string>>()
+
+  constructor(authors: Story['authors']) {
+    this.#authors = authors
+  }
+
+  sent({ node, message }: EventOf<'sent'>): void {
+    if (message.type !== 'write') return
+    const { key, record } = message
+    const names = this.#sent.getOrInsertComputed(`${node} ${key}`, () => new Set())
+    for (const { dot } of record.siblings)
+      if (this.#authors.get(nameOf(key, dot)) === node) names.add(nameOf(key, dot))
+  }
+
+  /**
+   * After a failed store, a version may come back from the nodes that received it. It is then a
+   * copy, and not a new write.
+   */
+  unstored({ node, key }: EventOf<'unstored'>): void {
+    for (const name of this.#sent.get(`${node} ${key}`) ?? []) this.#seen.add(name)
+  }
+
+  /** Returns the node's new writes in this store. */
+  stored({ node, key, record }: EventOf<'stored'>): Sibling[] {
+    const made = (record?.siblings ?? []).filter(({ dot }) => {
+      const name = nameOf(key, dot)
+      return this.#authors.get(name) === node && !this.#seen.has(name)
+    })
+    for (const { dot } of made) this.#seen.add(nameOf(key, dot))
+    return made
+  }
+}
+
 /** The sizes of the copies on one disk, and how they changed. */
 class DiskUsage {
   readonly #copies = new Map<string, Copy>()
@@ -213,7 +279,7 @@ class DiskUsage {
     return this.#copies.get(key) ?? NO_COPY
   }
 
-  store({ key, at, record, local, forgotten }: TraceEvent & { type: 'stored' }): Change {
+  store({ key, at, record, local, forgotten }: EventOf<'stored'>): Change {
     const before = this.copyOf(key)
     this.#past.push({ at, sums: new Map(this.#sums) })
     const written = {

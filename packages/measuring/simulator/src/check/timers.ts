@@ -12,6 +12,8 @@ import {
   decodeValue,
   type EncodedValue,
   type Key,
+  type NodeId,
+  type ObjectRecord,
   ownQuorum,
   type Sibling,
   unpackLocal,
@@ -74,7 +76,7 @@ function* repeated({ only }: Story): Iterable<Violation> {
   for (const event of only('stored')) {
     if (event.local === undefined || event.local === null) continue
     const ticks = ticksIn(event.local)
-    const again = ticks.find((due, at) => at > 0 && due <= (ticks[at - 1] as number))
+    const again = ticks.find((due, index) => index > 0 && due <= (ticks[index - 1] as number))
     if (again === undefined) continue
     const message = `${event.node} runs the timer event of its replica of ${event.key} again that was due at ${again}`
     yield { check, message, at: event.at }
@@ -88,27 +90,37 @@ function* repeated({ only }: Story): Iterable<Violation> {
 function* overdue(story: Story, plan: Plan): Iterable<Violation> {
   const trusted = story.clocks.latestTrusted(story.endedAt)
   for (const node of story.live) {
-    const late =
-      Math.min(story.clocks.earliest(node, story.endedAt, story.endedAt), trusted) - LATE_MS
+    const earliestNow = Math.min(story.clocks.earliest(node, story.endedAt, story.endedAt), trusted)
     for (const [key, copies] of story.held) {
       const copy = copies.get(node)
-      if (copy === undefined) continue
-      // A handler may have changed the quorum.
-      const { n, r, w } = ownQuorum(copy) ?? quorumOf(plan, key)
-      if (story.damages.has(`${node} ${key}`) || story.live.length < Math.max(r, w)) continue
-      // Only homes run timers, and one with a wrong clock runs none.
-      if (n === 1 && (hasClockJump(plan) || story.clocks.mayBeWrong(node, story.endedAt))) continue
+      if (copy === undefined || !canRunTimers(story, plan, node, key, copy)) continue
       // An outranked rival runs no timers.
       const timers = withoutOutranked(copy).siblings.at(-1)?.timers ?? []
-      for (const { name, due, on } of timers) {
-        if (on !== 'primary') continue
-        if (due > trusted + EVER_MS / 2 && !wasSetInIsolation(story, key, due))
+      for (const { name, due } of timers.filter(({ on }) => on === 'primary')) {
+        const isFarAhead = due > trusted + EVER_MS / 2
+        if (isFarAhead && !wasSetInIsolation(story, key, due))
           yield { check, message: `"${name}" of ${key} was set by a wrong clock` }
-        if (due > late) continue
+        if (due > earliestNow - LATE_MS) continue
         yield { check, message: `${node} knows that "${name}" of ${key} has been due since ${due}` }
       }
     }
   }
+}
+
+/** Whether nothing keeps the timers in a node's copy from running at the end of the run. */
+function canRunTimers(
+  story: Story,
+  plan: Plan,
+  node: NodeId,
+  key: Key,
+  copy: ObjectRecord
+): boolean {
+  // A handler may have changed the quorum.
+  const { n, r, w } = ownQuorum(copy) ?? quorumOf(plan, key)
+  if (story.damages.has(`${node} ${key}`) || story.live.length < Math.max(r, w)) return false
+  // Only homes run timers, and one with a wrong clock runs none. So an object with a single home
+  // depends on that home's clock.
+  return n !== 1 || !(hasClockJump(plan) || story.clocks.mayBeWrong(node, story.endedAt))
 }
 
 /**

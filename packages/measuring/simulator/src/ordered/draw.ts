@@ -32,12 +32,11 @@ export function drawOrderedPlan(seed: string, fair: boolean): Plan {
   const keys = drawKeys(prng.fork('keys'))
   const isRing = world.node.placement === 'ring'
   const drawOperation = isRing && prng.fork('operation').chance(0.6) ? drawLeave : drawRollback
-  const faults =
-    !fair && hasOperator
-      ? drawOperation(prng.fork('faults'), nodes)
-      : isSingle
-        ? [drawSingleFault(prng.fork('faults'), nodes)]
-        : drawFaults(prng.fork('faults'), { nodes, founders, spanMs, isRing, fair })
+  const faultsPrng = prng.fork('faults')
+  let faults: Plan['faults']
+  if (!fair && hasOperator) faults = drawOperation(faultsPrng, nodes)
+  else if (isSingle) faults = [drawSingleFault(faultsPrng, nodes)]
+  else faults = drawFaults(faultsPrng, { nodes, founders, spanMs, isRing, fair })
   const basic: Plan = {
     seed,
     nodes,

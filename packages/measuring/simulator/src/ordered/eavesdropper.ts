@@ -174,7 +174,9 @@ export class Eavesdropper {
     for (const [at, { members, term: entryTerm }] of entries.entries()) {
       const index = previous.index + 1 + at
       this.#checkCompleteness(history, leaderTerm, term, index, entryTerm)
-      if (index <= leaderTerm.lastIndex || entryTerm !== term) continue
+      // A leader sends each entry many times. It is noted once, in the term that made it.
+      const isNew = index > leaderTerm.lastIndex && entryTerm === term
+      if (!isNew) continue
       leaderTerm.lastIndex = index
       if (is !== 'change') is = members === undefined ? 'entry' : 'change'
       if (members === undefined) continue

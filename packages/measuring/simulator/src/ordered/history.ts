@@ -73,18 +73,21 @@ function operationsOf(calls: readonly Call[], { program }: KeyPlan, slackMs: Mil
     const shown = itemsOf(response)?.filter((item) => !isTick(item))
     const result = isDecided(call) ? resultOf(response as ClientResponse, shown) : 'unknown'
     const name = `${id} (${step.op} ${step.tag ?? ''} from ${start.toFixed(1)} to ${end.toFixed(1)}: ${result})`
-    const common = { name, start, end, isOptional: !isDecided(call) && !seen.has(step.tag ?? '') }
+    // A call with an unknown outcome need not have taken effect, unless a client has seen its item.
+    const isOptional = !isDecided(call) && !seen.has(step.tag ?? '')
+    const common = { name, start, end, isOptional }
     const read: Operation['apply'] = (state) =>
       state?.items.join() === shown?.join() ? state : IMPOSSIBLE
     if (call.isVoid || step.flaw !== undefined) return []
     if (step.op === 'get' && step.tag === undefined)
       return isDecided(call) ? [{ ...common, apply: read }] : []
     if (program === undefined || step.op === 'delete')
-      return [{ ...common, apply: (state) => write(call, state, common.isOptional, slackMs) }]
+      return [{ ...common, apply: (state) => write(call, state, isOptional, slackMs) }]
     // A put that is `absent` needs a free key, and the call of an instance takes either. All others
     // need a list.
     const isPossible = (state: State | undefined): boolean =>
       (program === CLASS && step.op === 'put') || (state === undefined) === (step.absent === true)
+    // A refusal changes nothing, and is right only in a state in which the call was not possible.
     if (isDecided(call) && !response?.ok)
       return [{ ...common, apply: (state) => (isPossible(state) ? IMPOSSIBLE : state) }]
     // An append has to follow the items that clients saw before its own.
@@ -97,6 +100,7 @@ function operationsOf(calls: readonly Call[], { program }: KeyPlan, slackMs: Mil
     if (shown === undefined) return [{ ...common, apply: read }]
     // A later reply shows the list as it was at some later moment of the call.
     if (step.waitMs !== undefined) return [append, read].map((apply) => ({ ...common, apply }))
+    // An immediate reply shows the list just after the append, so both are one step.
     const apply: Operation['apply'] = (state) => {
       const after = append(state)
       return after === IMPOSSIBLE ? after : read(after)
@@ -241,21 +245,25 @@ const FAILURE_OF = { throws: 'HANDLER_THREW', refused: 'ORDERED_UNSUPPORTED' }
 const OUTAGES = ['NO_MAJORITY', 'FOUNDER_UNREACHABLE', 'TIMEOUT', 'BUSY', 'NO_REPLY']
 
 /** A request fails only for a reason that the world has given it, and a forged one always fails. */
-function checkFailures(calls: readonly Call[], { faults, world }: Plan): string | undefined {
-  const has = (fault: string): boolean => faults.some((step) => step.do === fault)
+function checkFailures(calls: readonly Call[], plan: Plan): string | undefined {
   for (const { id, step, answers } of calls)
     for (const { response } of answers) {
       if (step.proof === 'forged' && isDecision(response)) return `${id} was forged, and was run`
       if (step.flaw !== undefined && response.ok) return `${id} had to fail, and did not`
       if (response.ok || isDecision(response)) continue
       const { code, message } = response.failure
-      if (step.flaw !== undefined && code === FAILURE_OF[step.flaw]) continue
-      const isProof = code.startsWith('PROOF_') && (step.proof === 'forged' || has('clock'))
-      const isDisk =
-        code === 'STORAGE_FAILED' &&
-        (world.disk.storeFails > 0 || ['damage', 'full-disk', 'broken-disk'].some(has))
-      if (!OUTAGES.includes(code) && !isProof && !isDisk)
-        return `${id} failed with ${code}: ${message}`
+      if (!hasReason(code, step, plan)) return `${id} failed with ${code}: ${message}`
     }
   return undefined
+}
+
+/** Whether the request itself or the plan's faults explain a failure with this code. */
+function hasReason(code: string, step: Call['step'], { faults, world }: Plan): boolean {
+  const has = (fault: string): boolean => faults.some((one) => one.do === fault)
+  if (OUTAGES.includes(code)) return true
+  if (step.flaw !== undefined && code === FAILURE_OF[step.flaw]) return true
+  if (code.startsWith('PROOF_')) return step.proof === 'forged' || has('clock')
+  if (code === 'STORAGE_FAILED')
+    return world.disk.storeFails > 0 || ['damage', 'full-disk', 'broken-disk'].some(has)
+  return false
 }

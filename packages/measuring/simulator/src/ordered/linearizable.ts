@@ -51,14 +51,18 @@ export function findAnomaly(operations: readonly Operation[]): string | undefine
     until: Millis,
     depth: number
   ): Iterable<readonly [State | undefined, bigint]> {
+    // A state that had certainly expired when `next` began cannot be what `next` has found.
     const isOverdue = state?.expires !== undefined && next.start > state.expires[1]
     const after = isOverdue ? IMPOSSIBLE : next.apply(state)
     if (after !== IMPOSSIBLE) return yield [after, done | (bits.get(next) as bigint)]
     if (state?.expires !== undefined && state.expires[0] <= until)
       yield* outcomes(next, undefined, done, until, depth)
-    for (const other of depth < OPTIONAL_IN_A_ROW ? optional : []) {
+    if (depth >= OPTIONAL_IN_A_ROW) return
+    for (const other of optional) {
       const bit = bits.get(other) as bigint
-      const changed = other.start > until || (done & bit) !== 0n ? IMPOSSIBLE : other.apply(state)
+      const isDone = (done & bit) !== 0n
+      if (other.start > until || isDone) continue
+      const changed = other.apply(state)
       if (changed !== IMPOSSIBLE && changed !== state)
         yield* outcomes(next, changed, done | bit, until, depth + 1)
     }

@@ -339,45 +339,17 @@ export class Disk {
     return this.#options.commits === 'torn' ? this.#prng.below(stores) : 0
   }
 
+  /** Makes a store durable. A change of a Raft log or of the membership comes on its own. */
   #apply({ store, askedAt }: Pending): void {
-    const { key, record, local, hints, unhints, index, forgotten, membership } = store
+    const { key, record, local, hints, unhints, forgotten, membership } = store
     if (store.order !== undefined) return this.order.apply(store.order)
     if (membership !== undefined) {
       this.membership = membership
       return
     }
-    if (record !== undefined || forgotten === true) this.copiesWritten++
-    if (store.aside !== undefined)
-      this.aside.set(key, mergeToFit(this.aside.get(key) ?? EMPTY_RECORD, store.aside))
-    const before = this.copy(key)
-    const mark = index ?? before.mark
-    if (forgotten === true) this.#copies.delete(key)
-    else
-      this.#copies.set(key, {
-        record: record ?? before.record,
-        local: local === undefined ? before.local : local,
-        ...(mark === undefined ? {} : { mark: { n: mark.n, epoch: mark.epoch } })
-      })
-    for (const { code } of record?.siblings ?? [])
-      if (
-        code !== undefined &&
-        code.source.length >= (this.#options.sharedCode ?? Number.POSITIVE_INFINITY)
-      )
-        this.#uses.set(code.hash, (this.#uses.get(code.hash) ?? new Set<Key>()).add(key))
-    if (record !== undefined || forgotten === true) this.#damaged.delete(key)
-    if (store.unindex !== undefined) this.index.remove(key, store.unindex)
-    if (index !== undefined) this.index.put(key, index)
-    if (store.unschedule !== undefined) this.timers.remove({ due: store.unschedule, key })
-    if (store.schedule !== undefined) this.timers.put({ due: store.schedule, key })
-    // Stores may become durable in another order than they arrived in.
-    this.epoch = Math.max(this.epoch, store.epoch ?? 0)
-    for (const home of hints)
-      this.#hints.set(home, (this.#hints.get(home) ?? new Set<Key>()).add(key))
-    for (const home of unhints) {
-      const keys = this.#hints.get(home)
-      keys?.delete(key)
-      if (keys?.size === 0) this.#hints.delete(home)
-    }
+    this.#applyCopy(store)
+    this.#applyIndexes(store)
+    this.#applyHints(store)
     this.#trace.add(this.#node, {
       type: 'stored',
       key,
@@ -389,5 +361,45 @@ export class Disk {
       unhints,
       askedAt
     })
+  }
+
+  #applyCopy({ key, record, local, index, forgotten, aside }: Store): void {
+    const replacesRecord = record !== undefined || forgotten === true
+    if (replacesRecord) this.copiesWritten++
+    if (aside !== undefined)
+      this.aside.set(key, mergeToFit(this.aside.get(key) ?? EMPTY_RECORD, aside))
+    const before = this.copy(key)
+    const mark = index ?? before.mark
+    if (forgotten === true) this.#copies.delete(key)
+    else
+      this.#copies.set(key, {
+        record: record ?? before.record,
+        local: local === undefined ? before.local : local,
+        ...(mark === undefined ? {} : { mark: { n: mark.n, epoch: mark.epoch } })
+      })
+    const sharedFrom = this.#options.sharedCode ?? Number.POSITIVE_INFINITY
+    for (const { code } of record?.siblings ?? [])
+      if (code !== undefined && code.source.length >= sharedFrom)
+        this.#uses.set(code.hash, (this.#uses.get(code.hash) ?? new Set<Key>()).add(key))
+    if (replacesRecord) this.#damaged.delete(key)
+  }
+
+  #applyIndexes({ key, index, unindex, schedule, unschedule, epoch }: Store): void {
+    if (unindex !== undefined) this.index.remove(key, unindex)
+    if (index !== undefined) this.index.put(key, index)
+    if (unschedule !== undefined) this.timers.remove({ due: unschedule, key })
+    if (schedule !== undefined) this.timers.put({ due: schedule, key })
+    // Stores may become durable in another order than they arrived in, so the highest epoch stays.
+    this.epoch = Math.max(this.epoch, epoch ?? 0)
+  }
+
+  #applyHints({ key, hints, unhints }: Store): void {
+    for (const home of hints)
+      this.#hints.set(home, (this.#hints.get(home) ?? new Set<Key>()).add(key))
+    for (const home of unhints) {
+      const keys = this.#hints.get(home)
+      keys?.delete(key)
+      if (keys?.size === 0) this.#hints.delete(home)
+    }
   }
 }
