@@ -306,6 +306,9 @@ function doubledByUpgrade(module: ObjectModule): Finding[] {
   }
   const ownProperty = (node: Node): string | undefined =>
     isMember(node) && node.object.type === 'ThisExpression' ? propertyOf(node) : undefined
+  // By the name of the property: the old data that the handler goes through, the new properties
+  // that it assigns, and where it adds to one. An assignment drops the old data, so adding is
+  // right.
   const copied = new Set<string | undefined>()
   const assigned = new Set<string | undefined>()
   const additions = new Map<string | undefined, Node>()

@@ -10,50 +10,66 @@ import type { Node } from '@babel/types'
 import { nameOf } from '../syntax/scopes.ts'
 import { keyOf, walk } from '../syntax/tree.ts'
 
+type Range = [start: number, end: number]
+
 /** The code with spaces in place of the needless calls, so that its source map still holds. */
 export function withoutNeedlessNames(code: string, program: Node): string {
-  const needless: [start: number, end: number][] = []
-  const remove = ({ start, end }: Node) => needless.push([start ?? 0, end ?? 0])
+  const needless: Range[] = []
   walk(program, (node, parent) => {
-    // class A { static { __name(this, "A") } }
-    if (node.type === 'ClassDeclaration' || node.type === 'ClassExpression') {
-      const name = node.id?.name ?? impliedName(parent)
-      for (const member of node.body.body)
-        if (
-          member.type === 'StaticBlock' &&
-          member.body.length === 1 &&
-          restores(member.body[0], name)
-        )
-          remove(member)
-    }
-    // function f() {} __name(f, "f")
-    if ('body' in node && Array.isArray(node.body))
-      for (const [at, statement] of node.body.entries()) {
-        const [previous, target] = [node.body[at - 1], namingOf(statement)?.target]
-        const name = previous?.type === 'FunctionDeclaration' ? previous.id?.name : undefined
-        if (target?.type === 'Identifier' && target.name === name && restores(statement, name))
-          remove(statement)
-      }
-    // const f = __name(() => {}, "f"), of which only the call around the function is removed
-    const target = node.type === 'CallExpression' ? namingOf(node)?.target : undefined
-    if (target?.type !== 'ArrowFunctionExpression' && target?.type !== 'FunctionExpression') return
-    const id = 'id' in target ? target.id?.name : undefined
-    if (!restores(node, id ?? impliedName(parent))) return
-    const [start, end] = [node.start ?? 0, node.end ?? 0]
-    // Where it may begin a statement, a function needs the call's parentheses, so one character is
-    // kept at each end.
-    const kept = start === parent?.start || parent?.type === 'ExportDefaultDeclaration' ? 1 : 0
-    needless.push(
-      [start, start + `${HELPER}(`.length - kept],
-      [code.lastIndexOf(',', end - 1), end - kept]
-    )
+    for (const block of needlessInClass(node, parent)) needless.push(rangeOf(block))
+    for (const statement of needlessAfterFunctions(node)) needless.push(rangeOf(statement))
+    needless.push(...needlessAroundFunction(code, node, parent))
   })
-  let [result, done] = ['', 0]
+  let result = ''
+  let done = 0
   for (const [start, end] of needless.sort(([a], [b]) => a - b)) {
     result += code.slice(done, start) + code.slice(start, end).replace(/./g, ' ')
     done = end
   }
   return result + code.slice(done)
+}
+
+/** The static block in `class A { static { __name(this, "A") } }`. */
+function needlessInClass(node: Node, parent: Node | undefined): Node[] {
+  if (node.type !== 'ClassDeclaration' && node.type !== 'ClassExpression') return []
+  const name = node.id?.name ?? impliedName(parent)
+  return node.body.body.filter(
+    (member) =>
+      member.type === 'StaticBlock' && member.body.length === 1 && restores(member.body[0], name)
+  )
+}
+
+/** The second statement of each `function f() {} __name(f, "f")` in the node's body. */
+function needlessAfterFunctions(node: Node): Node[] {
+  if (!('body' in node) || !Array.isArray(node.body)) return []
+  const statements: readonly Node[] = node.body
+  return statements.filter((statement, index) => {
+    const previous = statements[index - 1]
+    const name = previous?.type === 'FunctionDeclaration' ? previous.id?.name : undefined
+    const target = namingOf(statement)?.target
+    return target?.type === 'Identifier' && target.name === name && restores(statement, name)
+  })
+}
+
+/** The parts of the call before and after the function in `const f = __name(() => {}, "f")`. */
+function needlessAroundFunction(code: string, node: Node, parent: Node | undefined): Range[] {
+  const target = node.type === 'CallExpression' ? namingOf(node)?.target : undefined
+  if (target?.type !== 'ArrowFunctionExpression' && target?.type !== 'FunctionExpression') return []
+  const id = 'id' in target ? target.id?.name : undefined
+  if (!restores(node, id ?? impliedName(parent))) return []
+  const [start, end] = rangeOf(node)
+  // A function at the start of a statement would be read as a declaration. It then keeps the call's
+  // parentheses, which are one character of each part.
+  const mayBeginStatement = start === parent?.start || parent?.type === 'ExportDefaultDeclaration'
+  const kept = mayBeginStatement ? 1 : 0
+  return [
+    [start, start + `${HELPER}(`.length - kept],
+    [code.lastIndexOf(',', end - 1), end - kept]
+  ]
+}
+
+function rangeOf({ start, end }: Node): Range {
+  return [start ?? 0, end ?? 0]
 }
 
 const HELPER = '__name'

@@ -40,25 +40,14 @@ export function sloppyWarnings(
 
 /** Describes each reliance on sloppy mode in a CommonJS module. */
 function habitsIn(root: Node, declared: ReadonlySet<string>): string[] {
-  const [habits, globals] = [new Set<string>(), new Set<string>()]
-  const waiting: [Node, Node, Frame][] = [[root, root, { parameters: [], isBare: false }]]
-  for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
-    const [node, parent, outer] = next
-    if (isStrict(node)) continue
-    const frame = /^(Function(Declaration|Expression)|ObjectMethod)$/.test(node.type)
-      ? frameOf(node as FunctionNode, parent)
-      : outer
+  const habits = new Set<string>()
+  const globals = new Set<string>()
+  for (const [node, parent, frame] of sloppyNodesIn(root)) {
     const target = targetOf(node)
-    for (const name of namesIn(target)) {
+    for (const name of namesIn(target))
       if (!declared.has(name) && !(name in globalThis)) globals.add(name)
-      frame.writesParameter ||= frame.parameters.includes(name)
-    }
-    if (
-      target?.type === 'MemberExpression' &&
-      isArguments(target.object) &&
-      frame.parameters.length > 0
-    )
-      frame.writesParameter = true
+    frame.writesParameter ||= isParameter(target, frame)
+
     const isObject = parent.type === 'MemberExpression' && parent.object === node
     const property = isObject && !parent.computed ? namesIn(parent.property)[0] : undefined
     if (isArguments(node) && property === 'callee') habits.add('arguments.callee throws')
@@ -67,13 +56,33 @@ function habitsIn(root: Node, declared: ReadonlySet<string>): string[] {
       habits.add('a parameter and its place in arguments do not change together')
     if (node.type === 'ThisExpression' && frame.isBare && isObject)
       habits.add('this is undefined in a plain call, and not the global object')
-    for (const child of childrenOf(node)) waiting.push([child, node, frame])
   }
   const names = [...globals].sort().join(', ')
   return [
     ...(names === '' ? [] : [`assigning to the undeclared ${names} throws`]),
     ...[...habits].sort()
   ]
+}
+
+type Visit = [node: Node, parent: Node, frame: Frame]
+
+/** The nodes below `root`, except those in code that was strict anyway. */
+function* sloppyNodesIn(root: Node): Iterable<Visit> {
+  const waiting: Visit[] = [[root, root, { parameters: [], isBare: false }]]
+  for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+    const [node, parent, outer] = next
+    if (isStrict(node)) continue
+    const hasOwnArguments = /^(Function(Declaration|Expression)|ObjectMethod)$/.test(node.type)
+    const frame = hasOwnArguments ? frameOf(node as FunctionNode, parent) : outer
+    yield [node, parent, frame]
+    for (const child of childrenOf(node)) waiting.push([child, node, frame])
+  }
+}
+
+/** Whether the target of an assignment is a parameter, by its name or as in `arguments[0]`. */
+function isParameter(target: Node | undefined, { parameters }: Frame): boolean {
+  if (namesIn(target).some((name) => parameters.includes(name))) return true
+  return target?.type === 'MemberExpression' && isArguments(target.object) && parameters.length > 0
 }
 
 function frameOf(node: FunctionNode, parent: Node): Frame {

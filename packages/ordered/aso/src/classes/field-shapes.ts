@@ -2,7 +2,13 @@
 // indexes.ts can check the class's indexes. There is no type checker, so what cannot be read in the
 // author's files is `unknown`, and is checked when a call stores it.
 
-import type { Node, ObjectExpression, TSTypeElement } from '@babel/types'
+import type {
+  NewExpression,
+  Node,
+  ObjectExpression,
+  TSTypeElement,
+  TSTypeReference
+} from '@babel/types'
 import type { IndexType } from '@halley/class-model'
 import { fieldOf, keyOf, walk } from '../syntax/tree.ts'
 import type { Declared } from './chain.ts'
@@ -48,37 +54,36 @@ export function fieldShapes(chain: readonly Declared[], names: TypeNames): Map<s
       const name = 'value' in member ? keyOf(member) : undefined
       if (name !== undefined && 'value' in member)
         fields.set(name, shapesOf(member.typeAnnotation ?? member.value, scope, names))
-      walk(member, (inner) => {
-        const parameter = inner.type === 'TSParameterProperty' ? inner.parameter : undefined
-        const id = parameter?.type === 'AssignmentPattern' ? parameter.left : parameter
-        if (id?.type === 'Identifier') assigned.push(id.name)
-        if (inner.type === 'AssignmentExpression') assigned.push(fieldOf(inner.left) ?? '')
-      })
+      assigned.push(...fieldsAssignedIn(member))
     }
   }
   const members = chain.flatMap(({ node }) => node.body.body)
-  const accessors = members.flatMap((one) =>
+  // An assignment to the name of a setter or method does not make a stored field.
+  const methods = members.flatMap((one) =>
     one.type === 'ClassMethod' && !one.static ? keyOf(one) : []
   )
   for (const name of assigned)
-    if (name !== '' && !fields.has(name) && !accessors.includes(name)) fields.set(name, UNKNOWN)
+    if (name !== '' && !fields.has(name) && !methods.includes(name)) fields.set(name, UNKNOWN)
   return fields
+}
+
+/** The fields that a member assigns, also as parameter properties. Other targets give ''. */
+function fieldsAssignedIn(member: Node): string[] {
+  const assigned: string[] = []
+  walk(member, (inner) => {
+    const parameter = inner.type === 'TSParameterProperty' ? inner.parameter : undefined
+    const id = parameter?.type === 'AssignmentPattern' ? parameter.left : parameter
+    if (id?.type === 'Identifier') assigned.push(id.name)
+    if (inner.type === 'AssignmentExpression') assigned.push(fieldOf(inner.left) ?? '')
+  })
+  return assigned
 }
 
 /** @param node a type, or an initial value */
 function shapesOf(node: Node | null | undefined, scope: Scope, names: TypeNames): Shape[] {
   if (!node) return UNKNOWN
   return names.alternatives(node, scope).flatMap(({ node, scope }): Shape[] => {
-    const of = (inner: Node | null | undefined) => shapesOf(inner, scope, names)
-    const object = (members: readonly Node[], isComplete: boolean): Shape[] => {
-      const property = (name: string) => {
-        const found = members.find((one) => 'key' in one && keyOf(one) === name)
-        if (found === undefined) return isComplete ? undefined : UNKNOWN
-        if (found.type === 'ObjectProperty') return of(found.value)
-        return found.type === 'TSPropertySignature' ? of(found.typeAnnotation) : UNKNOWN
-      }
-      return [{ kind: 'object', property }]
-    }
+    const of: ShapesOf = (inner) => shapesOf(inner, scope, names)
     switch (node.type) {
       case 'TSNullKeyword':
       case 'TSUndefinedKeyword':
@@ -110,33 +115,47 @@ function shapesOf(node: Node | null | undefined, scope: Scope, names: TypeNames)
       case 'ArrayExpression':
         return [{ kind: 'list', items: () => UNKNOWN }]
       case 'TSTypeLiteral':
-        return object(node.members, isClosed(node.members))
+        return objectShapes(node.members, isClosed(node.members), of)
       case 'TSInterfaceDeclaration':
-        return object(node.body.body, isClosed(node.body.body) && !node.extends?.length)
+        return objectShapes(node.body.body, isClosed(node.body.body) && !node.extends?.length, of)
       case 'ObjectExpression':
-        return object(node.properties, isFixed(node, scope))
+        return objectShapes(node.properties, isFixed(node, scope), of)
       case 'TSTypeReference':
-      case 'NewExpression': {
-        const name = scope.module.textOf(
-          node.type === 'NewExpression' ? node.callee : node.typeName
-        )
-        const [first] = node.typeArguments?.params ?? []
-        if (scope.module.imported(name) !== undefined || scope.generics.includes(name))
-          return UNKNOWN
-        if (/^(?:Readonly)?(?:Array|Set)$/.test(name))
-          return [{ kind: 'list', items: () => of(first) }]
-        if (/^(?:Readonly)?Map$/.test(name)) return [{ kind: 'Map' }]
-        if (name === 'Record') return object([], false)
-        return name === 'Date'
-          ? [{ kind: 'date' }]
-          : name === 'Uint8Array'
-            ? [{ kind: name }]
-            : UNKNOWN
-      }
+      case 'NewExpression':
+        return builtInShapes(node, scope, of)
       default:
         return [{ kind: SIMPLE[node.type] ?? 'unknown' }]
     }
   })
+}
+
+/** `shapesOf`, in the scope of the enclosing type or value. */
+type ShapesOf = (node: Node | null | undefined) => Shape[]
+
+/** @param isComplete the object has no properties but `members` */
+function objectShapes(members: readonly Node[], isComplete: boolean, of: ShapesOf): Shape[] {
+  const property = (name: string) => {
+    const found = members.find((one) => 'key' in one && keyOf(one) === name)
+    if (found === undefined) return isComplete ? undefined : UNKNOWN
+    if (found.type === 'ObjectProperty') return of(found.value)
+    return found.type === 'TSPropertySignature' ? of(found.typeAnnotation) : UNKNOWN
+  }
+  return [{ kind: 'object', property }]
+}
+
+/** The shapes of a built-in type, as in `Set<string>` or `new Date()`. Any other is unknown. */
+function builtInShapes(node: TSTypeReference | NewExpression, scope: Scope, of: ShapesOf): Shape[] {
+  const name = scope.module.textOf(node.type === 'NewExpression' ? node.callee : node.typeName)
+  const [itemType] = node.typeArguments?.params ?? []
+  const isShadowed = scope.module.imported(name) !== undefined || scope.generics.includes(name)
+  if (isShadowed) return UNKNOWN
+  if (/^(?:Readonly)?(?:Array|Set)$/.test(name))
+    return [{ kind: 'list', items: () => of(itemType) }]
+  if (/^(?:Readonly)?Map$/.test(name)) return [{ kind: 'Map' }]
+  if (name === 'Record') return objectShapes([], false, of)
+  if (name === 'Date') return [{ kind: 'date' }]
+  if (name === 'Uint8Array') return [{ kind: name }]
+  return UNKNOWN
 }
 
 /**

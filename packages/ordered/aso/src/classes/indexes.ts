@@ -189,24 +189,13 @@ function typed(definition: IndexDefinition, fields: Fields, refuse: Refuse): Ind
     if (shapes.some(({ kind }) => kind === 'list')) lists.add(field)
     if (lists.size > 1)
       refuse(`has two lists in its key, ${[...lists].join(' and ')}; one is allowed`, field)
-    const kinds = new Set(itemsOf(shapes).map(({ kind }) => kind))
-    const isKnown = !kinds.delete('unknown')
-    const wrong = [...kinds].find((kind) => kind in NO_KEYS) as keyof typeof NO_KEYS | undefined
-    if (wrong !== undefined)
-      refuse(
-        `has ${field} in its key, which holds ${NO_KEYS[wrong]}; a key takes numbers, text, dates and booleans, and one array or Set of these`,
-        field
-      )
-    if (kinds.size > 1)
-      refuse(
-        `has ${field} in its key, which has mixed types: ${[...kinds].join(' and ')}; give it one`,
-        field
-      )
-    for (const kind of isKnown ? kinds : []) types[field] = kind as IndexType
+    const type = keyTypeOf(field, shapes, refuse)
+    if (type !== undefined) types[field] = type
   }
   for (const field of [...carried, ...(typeof where === 'string' ? [where] : Object.keys(where))]) {
     const { shapes, list } = follow(field, fields, refuse)
-    if (list !== undefined && !(lists.has(list) && carried.includes(field)))
+    const mayEnterList = list !== undefined && lists.has(list) && carried.includes(field)
+    if (list !== undefined && !mayEnterList)
       refuse(`names ${field}; only its key, and then "with", can lead into the list ${list}`, field)
     // `wanted` is the value that `where` compares this field with, or null if it compares none. A
     // comparison with null needs no check either, because every field may hold null.
@@ -215,6 +204,24 @@ function typed(definition: IndexDefinition, fields: Fields, refuse: Refuse): Ind
       refuse(`compares ${field} with ${JSON.stringify(wanted)}, which that field cannot hold`)
   }
   return Object.keys(types).length === 0 ? definition : { ...definition, types }
+}
+
+/** The one type of a field in a key, or of its items. Undefined if it may hold an unknown one. */
+function keyTypeOf(field: string, shapes: readonly Shape[], refuse: Refuse): IndexType | undefined {
+  const allKinds = itemsOf(shapes).map(({ kind }) => kind)
+  const kinds = [...new Set(allKinds)].filter((kind) => kind !== 'unknown')
+  const wrong = kinds.find((kind) => kind in NO_KEYS) as keyof typeof NO_KEYS | undefined
+  if (wrong !== undefined)
+    refuse(
+      `has ${field} in its key, which holds ${NO_KEYS[wrong]}; a key takes numbers, text, dates and booleans, and one array or Set of these`,
+      field
+    )
+  if (kinds.length > 1)
+    refuse(
+      `has ${field} in its key, which has mixed types: ${kinds.join(' and ')}; give it one`,
+      field
+    )
+  return allKinds.includes('unknown') ? undefined : (kinds[0] as IndexType | undefined)
 }
 
 /** The shapes that cannot be part of a key, with their names in messages. */
@@ -246,25 +253,26 @@ function follow(
       `names ${first}, which is not a stored field; the class has ${listed(fields.keys())}`,
       path
     )
-  let [reached, list] = [first, undefined as string | undefined]
+  let reached = first
+  let list: string | undefined
   for (const name of rest) {
     if (shapes.some(({ kind }) => kind === 'list')) {
       if (list !== undefined)
         refuse(`leads through two lists, ${list} and ${reached}; one is allowed`, path)
       list = reached
     }
-    const found = itemsOf(shapes).map((shape) =>
-      shape.kind === 'object'
-        ? shape.property(name)
-        : shape.kind === 'unknown'
-          ? [shape]
-          : undefined
-    )
+    const found = itemsOf(shapes).map((shape) => propertyOf(shape, name))
     if (!found.some(Boolean)) refuse(`names ${path}, but ${reached} has no property ${name}`, path)
     shapes = found.flatMap((one) => one ?? [])
     reached += `.${name}`
   }
   return { shapes, list }
+}
+
+/** The shapes of a property, or undefined if the shape is known to lack it. */
+function propertyOf(shape: Shape, name: string): Shape[] | undefined {
+  if (shape.kind === 'object') return shape.property(name)
+  return shape.kind === 'unknown' ? [shape] : undefined
 }
 
 function listed(names: Iterable<string>): string {

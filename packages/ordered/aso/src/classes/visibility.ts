@@ -59,36 +59,59 @@ export async function publicMethods(
   const taken = new Set(HANDLER_NAMES)
   for (const [at, level] of levels.entries()) {
     const { declarer } = level
-    const { path, name: file } = declarer.module
     const unknown: string[] = []
     for (const [name, members] of membersOf(declarer.node, isStatic)) {
+      // A member that is only declared leaves its name to the base class that implements it.
       if (taken.has(name) || members.every(({ type }) => type === 'TSDeclareMethod')) continue
       taken.add(name)
+      // The implementation follows the signatures of its overloads.
       const method = members.at(-1)
-      if (method?.type !== 'ClassMethod' || method.kind !== 'method') continue
-      if (isStatic && !method.async) continue
-      if (/^[_#]/.test(name) || name in Object.prototype) continue
-      // The methods of a package are not written for the clients of this class. Those of Halley's
-      // own base classes are.
-      if (!sources.isOwn(path) && !isTypeScript(path) && packageOf(path) !== 'halley-dht') continue
+      if (method?.type !== 'ClassMethod' || !mayBePublic(name, method, isStatic)) continue
+      if (!isWrittenForClients(declarer.module, sources)) continue
       const visibility = level.visibilityOf(name)
       if (visibility === 'unknown') unknown.push(name)
-      if (
+      const isPublic =
         visibility === 'public' ||
         (visibility === 'default' && mayInherit(name, levels.slice(at), sources))
-      )
-        found.push({ name, method, declarer })
+      if (isPublic) found.push({ name, method, declarer })
     }
     if (!isStatic && level.isUnmarked) warnOfHelpers(declarer, found, sources)
-    if (unknown.length === 0) continue
-    const why = `${file} seems to be compiled, and no .d.ts says whether ${unknown.join(', ')} ${unknown.length === 1 ? 'is' : 'are'} public`
-    const advice =
-      'use its TypeScript source, compile it with "declaration": true, or mark public methods with /** @public */; if it is written by hand, set "allowJs" in tsconfig.json'
-    if (at === 0 && found.length === 0)
-      throw declarer.module.mistake(declarer.node, `${why}; ${advice}`)
-    sources.warn(`${why}, so clients cannot call that; ${advice}`)
+    const isFatal = at === 0 && found.length === 0
+    if (unknown.length > 0) reportUnknown(declarer, unknown, isFatal, sources)
   }
   return found
+}
+
+/** Whether a method's kind and name allow clients to call it, whatever its modifiers say. */
+function mayBePublic(name: string, method: ClassMethod, isStatic: boolean): boolean {
+  if (method.kind !== 'method' || (isStatic && !method.async)) return false
+  return !/^[_#]/.test(name) && !(name in Object.prototype)
+}
+
+/**
+ * The JavaScript of a package is not written for the clients of the class that extends it. Halley's
+ * own base classes are.
+ */
+function isWrittenForClients({ path }: Module, sources: Sources): boolean {
+  return sources.isOwn(path) || isTypeScript(path) || packageOf(path) === 'halley-dht'
+}
+
+/**
+ * Warns of methods whose visibility cannot be determined.
+ * @param isFatal the class itself has no public method, so this is an error
+ * @throws SourceError
+ */
+function reportUnknown(
+  { module, node }: Declared,
+  names: readonly string[],
+  isFatal: boolean,
+  sources: Sources
+): void {
+  const why = `${module.name} seems to be compiled, and no .d.ts says whether ${names.join(', ')} ${names.length === 1 ? 'is' : 'are'} public`
+  const advice =
+    'use its TypeScript source, compile it with "declaration": true, or mark public methods with /** @public */; if it is written by hand, set "allowJs" in tsconfig.json'
+  if (isFatal) throw module.mistake(node, `${why}; ${advice}`)
+  sources.warn(`${why}, so clients cannot call that; ${advice}`)
 }
 
 /**

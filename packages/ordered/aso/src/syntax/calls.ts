@@ -90,6 +90,7 @@ export class Calls {
         const value = this.#valueOf(callee)
         const isGetter =
           value?.kind === 'function' && 'kind' in value.node && value.node.kind === 'get'
+        // A node that is its own callee only reads a property, which runs code only in a getter.
         if (callee === node && !isGetter) continue
         if (value?.kind === 'global') found.push({ path: value.path, at: node, operands, through })
         const isSpread = operands?.some(({ type }) => type === 'SpreadElement')
