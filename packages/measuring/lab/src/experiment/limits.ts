@@ -134,49 +134,79 @@ export function findUnsupported(
   on: Place,
   written: ReadonlySet<string>
 ): Unsupported[] {
-  const { depth, overlay, quorum, phases, program } = settings
-  const hasNoObjects = phases.some(({ workload }) => workload.objects === 0)
-  const idle = ['workload.popularity', 'cache.at'].filter(
-    (path) => hasNoObjects && written.has(path)
-  )
-  if (settings.collect !== undefined && depth === 'nodes' && program === undefined)
+  const { depth, collect, program, workload } = settings
+  if (collect !== undefined && depth === 'nodes' && program === undefined)
     return [{ path: 'collect', text: 'collect needs a program, whose onGet returns the rows' }]
   if (on === 'network') {
     const text = '--on network runs measuring objects: write program, collect and workload.objects'
-    return settings.collect === undefined ||
-      program === undefined ||
-      settings.workload.objects === 0
-      ? [{ path: 'collect', text }]
-      : []
+    const isComplete = collect !== undefined && program !== undefined && workload.objects !== 0
+    return isComplete ? [] : [{ path: 'collect', text }]
   }
-  // The size of a trace is checked when it is read.
-  const nodes = hasTrace(settings) ? 0 : settings.nodes
-  const isTooLarge = nodes > MAX_TABLES && (!overlay.halley || overlay.tables === 'joined')
-  const isModel = depth === 'overlay' && on === 'sim'
-  if (isModel && isTooLarge) {
+  if (depth === 'overlay' && on === 'sim') return unsupportedByModel(settings, written)
+  return [...unsupportedFields(settings, on, written), ...unsupportedValues(settings, on, written)]
+}
+
+function unsupportedByModel(settings: Settings, written: ReadonlySet<string>): Unsupported[] {
+  const { overlay } = settings
+  const nodes = nodesToCheck(settings)
+  const keepsAllTables = !overlay.halley || overlay.tables === 'joined'
+  if (nodes > MAX_TABLES && keepsAllTables) {
     const text = `nodes is ${nodes}; more than ${MAX_TABLES} need overlay.halley, and tables that are not joined`
     return [{ path: 'nodes', text }]
   }
-  if (isModel)
-    return idle.map((path) => ({
-      path,
-      text: `${path} is about objects: write workload.objects as well`
-    }))
-  const { why, free, restricted } =
-    on === 'sim' ? HALLEY : depth === 'nodes' ? REAL_HALLEY : REAL_KAD_DHT
-  const where = on === 'sim' ? `depth: ${depth}` : `--on ${on}`
-  const found = [...written].flatMap((path): Unsupported[] => {
+  if (!hasPhaseWithoutObjects(settings)) return []
+  return ['workload.popularity', 'cache.at']
+    .filter((path) => written.has(path))
+    .map((path) => ({ path, text: `${path} is about objects: write workload.objects as well` }))
+}
+
+/** The size of a trace is checked when it is read, so it counts as 0 here. */
+function nodesToCheck(settings: Settings): number {
+  return hasTrace(settings) ? 0 : settings.nodes
+}
+
+function hasPhaseWithoutObjects({ phases }: Settings): boolean {
+  return phases.some(({ workload }) => workload.objects === 0)
+}
+
+/** How messages name the runner. */
+function runnerName({ depth }: Settings, on: Place): string {
+  return on === 'sim' ? `depth: ${depth}` : `--on ${on}`
+}
+
+/** The written fields that the runner's production code decides by itself. */
+function unsupportedFields(
+  settings: Settings,
+  on: 'sim' | 'local',
+  written: ReadonlySet<string>
+): Unsupported[] {
+  const { depth } = settings
+  const real = depth === 'nodes' ? REAL_HALLEY : REAL_KAD_DHT
+  const { why, free, restricted } = on === 'sim' ? HALLEY : real
+  const hints = Object.entries(depth === 'nodes' ? ALTERNATIVES : {})
+  const where = runnerName(settings, on)
+  return [...written].flatMap((path): Unsupported[] => {
     if (free.some((one) => path === one || path.startsWith(`${one}.`))) return []
-    const [value, possible] = [valueAt(settings, path), restricted[path]]
+    const value = valueAt(settings, path)
+    const possible = restricted[path]
     if (possible?.includes(String(value))) return []
     const instead = possible === undefined ? '' : `; possible: ${possible.join(', ')}`
     const what = possible === undefined ? path : `${path}: ${value}`
-    const reason =
-      Object.entries(depth === 'nodes' ? ALTERNATIVES : {}).find(([one]) =>
-        path.startsWith(one)
-      )?.[1] ?? why
+    const reason = hints.find(([prefix]) => path.startsWith(prefix))?.[1] ?? why
     return [{ path, text: `${what} is not possible with ${where}: ${reason}${instead}` }]
   })
+}
+
+/** Values that are beyond the limits of production code, or that do not fit together. */
+function unsupportedValues(
+  settings: Settings,
+  on: 'sim' | 'local',
+  written: ReadonlySet<string>
+): Unsupported[] {
+  const { depth, overlay, quorum, phases, program } = settings
+  const nodes = nodesToCheck(settings)
+  const where = runnerName(settings, on)
+  const found: Unsupported[] = []
   const refuse = (path: string, text: string): unknown => found.push({ path, text })
   if (nodes > MAX_NODES[on])
     refuse('nodes', `nodes is ${nodes}; with ${where} at most ${MAX_NODES[on]} are possible`)
@@ -190,7 +220,7 @@ export function findUnsupported(
     )
   if (program !== undefined && phases.some(({ workload }) => workload.size > MAX_STATE_BYTES))
     refuse('workload.size', 'workload.size: an object with a program has at most 100 kB')
-  if (depth === 'nodes' && hasNoObjects)
+  if (depth === 'nodes' && hasPhaseWithoutObjects(settings))
     refuse(
       written.has('workload.objects') ? 'workload.objects' : 'depth',
       'whole nodes are asked for objects: write how many there are, such as workload.objects: 100'

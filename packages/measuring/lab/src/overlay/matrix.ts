@@ -213,6 +213,7 @@ function asMatrix(table: DataTable, format: Format): Measured | undefined {
   const width = table.rows
     .values()
     .reduce((most, row) => Math.max(most, widthOf(row)), widthOf(start))
+  // A list of pairs has three columns. With more than three rows, that cannot be a matrix.
   if (width === 3 && table.rows.length > 3) return undefined
   const below = () => table.rows.values().drop(start.isHeader ? 0 : 1)
   const [corner = '', ...above] = start.cells.slice(0, width).map(hostOf)
@@ -225,7 +226,10 @@ function asMatrix(table: DataTable, format: Format): Measured | undefined {
     height === width &&
     new Set(beside).size === beside.length &&
     beside.every((name) => name !== '' && !FRACTION.test(name) && rowOf.has(name))
-  if (hasBothNames && corner === '' && above.every(isTime) && below().next().value?.cells[1] === '')
+  // With an empty diagonal, names that are numbers look just like a first row of round trips.
+  const isAmbiguous =
+    hasBothNames && corner === '' && above.every(isTime) && below().next().value?.cells[1] === ''
+  if (isAmbiguous)
     throw new TableError(
       start.line,
       'this row may hold names or round trips; write host in the top left cell, or 0 on the diagonal'
@@ -233,15 +237,12 @@ function asMatrix(table: DataTable, format: Format): Measured | undefined {
   const rows = () => (hasBothNames ? below() : table.rows.values())
   const hasNamesBeside =
     !start.isHeader && rows().every(({ cells }) => cells[0] === '' || !isTime(cells[0]))
+  /** How many columns of names there are to the left of the round trips. */
   const left = hasBothNames || hasNamesBeside ? 1 : 0
   const size = hasBothNames ? height - 1 : table.rows.length
   const trips = () => rows().map(({ cells }) => cells.slice(left))
   const isSquare = width - left === size
-  const hasZeroDiagonal = trips().every(
-    (row, at) => /^[0.,]*$/.test(row[at] ?? '') || MISSING.test(row[at] ?? '')
-  )
-  const isSymmetric = (all: string[][]) =>
-    all.every((row, from) => all.every((other, to) => (row[to] ?? '') === (other[from] ?? '')))
+  const hasZeroDiagonal = trips().every((row, at) => isZeroOrMissing(row[at] ?? ''))
   // A list of pairs has three columns, so with three rows it is square by chance, as `1,2,40`
   // `1,3,90` `2,3,70` is.
   const isLikeMatrix = () => hasZeroDiagonal || isSymmetric(trips().toArray())
@@ -260,18 +261,13 @@ function asMatrix(table: DataTable, format: Format): Measured | undefined {
   if (size > MAX_HOSTS) throw tooManyHosts(start)
   // A triangular matrix without its diagonal and without names is refused. It would have lost an
   // empty row and column, so its hosts would be shifted.
-  const isHalf =
-    trips().every((row, at) => !row.slice(0, at).some(Boolean)) ||
-    trips().every((row, at) => !row.slice(at + 1).some(Boolean))
-  if (isHalf && !hasZeroDiagonal && !hasBothNames)
+  if (isTriangular(trips) && !hasZeroDiagonal && !hasBothNames)
     throw new TableError(
       start.line,
       'half a matrix needs 0 on its diagonal, or the names of its hosts'
     )
 
-  const unitMs = hasBothNames
-    ? unitOf(/\p{L}*(?=\W*$)/u.exec(corner.slice(-50))?.[0] ?? '')
-    : undefined
+  const unitMs = hasBothNames ? unitOf(lastWordOf(corner)) : undefined
   const { read, unit } = tripReader(
     table,
     format,
@@ -284,6 +280,32 @@ function asMatrix(table: DataTable, format: Format): Measured | undefined {
     for (let to = 0; to < size; to++) rtt[from * size + to] = readCell(row, left + to, read)
   }
   return { size, rtt, layout: 'a matrix', isUnitNamed: unit.isNamed }
+}
+
+function isZeroOrMissing(cell: string): boolean {
+  return /^[0.,]*$/.test(cell) || MISSING.test(cell)
+}
+
+function isSymmetric(rows: readonly string[][]): boolean {
+  return rows.every((row, from) =>
+    rows.every((other, to) => (row[to] ?? '') === (other[from] ?? ''))
+  )
+}
+
+/** Whether all cells below the diagonal are empty, or all above it. */
+function isTriangular(rows: () => IteratorObject<string[]>): boolean {
+  return (
+    rows().every((row, at) => !row.slice(0, at).some(Boolean)) ||
+    rows().every((row, at) => !row.slice(at + 1).some(Boolean))
+  )
+}
+
+/**
+ * The last word of the top left cell, which may be a unit, as in `rtt (ms)`. Only the end of the
+ * cell is searched, because the pattern is slow on a long text.
+ */
+function lastWordOf(cell: string): string {
+  return /\p{L}*(?=\W*$)/u.exec(cell.slice(-50))?.[0] ?? ''
 }
 
 /** Repeated measurements of a pair are averaged. @throws TableError */

@@ -43,12 +43,14 @@ export function observedSessions(
     while (nextContact < Math.min(probeAt, session.to)) {
       if (nextContact > session.from) seen.push(nextContact)
       openUntil = nextContact + OPEN_MS
+      // The gaps between contacts are exponential, with the mean `contact`.
       nextContact -= contact * Math.log(1 - prng.next())
     }
     const isReached = probeAt < session.to && (isDialled || probeAt < openUntil)
     if (isReached && (from === 'inside' || !prng.chance(lost))) seen.push(probeAt)
   }
-  // One missed probe ends a session, and the next sighting may begin another.
+  // One missed probe ends a session, and the next sighting may begin another. The gap between two
+  // probes is one interval, or two intervals after a miss, so 1.5 tells these cases apart.
   const pieces: { from: number; to: number }[] = []
   for (const at of seen) {
     const last = pieces.at(-1)

@@ -102,7 +102,9 @@ function readEvt(whole: string): Stay[] {
     // A log may begin with the state of every node.
     if (own[0]?.at === start && !own[0].isUp) own.shift()
     for (const [rank, { line, at, isUp }] of own.entries()) {
-      if (isUp !== (rank % 2 === 0)) {
+      // A node's events alternate, beginning with `up`.
+      const shouldBeUp = rank % 2 === 0
+      if (isUp !== shouldBeUp) {
         const fault = isUp ? 'comes up while it is up' : 'goes down while it is not up'
         throw new TableError(
           line,

@@ -345,12 +345,9 @@ export class Routing implements Driver {
     // At most α requests are in flight. The exceptions are `overlay.parallel: loose` and `first`
     // (../experiment/settings.ts), which add a request for each new node, up to α more.
     const more = path.running + Math.min(added, alpha)
-    const max =
-      parallel === 'loose'
-        ? Math.max(alpha, more)
-        : parallel === 'first' && path.running > 0
-          ? more
-          : alpha
+    let max = alpha
+    if (parallel === 'loose') max = Math.max(alpha, more)
+    if (parallel === 'first' && path.running > 0) max = more
     if (!path.isOpen || !lookup.isRunning) return
     if (end === 'together' && Shortlist.areSettled(lookup.shortlists, width))
       return this.#finish(lookup)

@@ -88,6 +88,7 @@ function nearestByXor(list: Int32Array, size: number, key: number, count: number
   // All of [low, high) share the bits above `bit`. Those whose next bit is the key's are nearer
   // than all others.
   for (let bit = BITS - 1; high - low > count - taken; bit--) {
+    // A binary search leaves `from` at the first id that has this bit set.
     let from = low
     let to = high
     while (from < to) {
@@ -97,6 +98,8 @@ function nearestByXor(list: Int32Array, size: number, key: number, count: number
     }
     const isUpper = ((key >>> bit) & 1) === 1
     const near = isUpper ? high - from : from - low
+    // If the key's half has enough ids, the search continues in it. Otherwise all of them are
+    // taken, and the rest comes from the other half.
     if (near >= count - taken) {
       if (isUpper) low = from
       else high = from

@@ -155,6 +155,12 @@ function checkProtocol(exported: unknown): typeof Peer {
     if (Object.hasOwn(nodeMetrics, name) && Object.hasOwn(lookupMetrics, name))
       throw new TypeError(`the metric ${name} is one of both nodes and lookups`)
   }
+  checkMethods(protocol)
+  return protocol
+}
+
+/** Refuses methods that would never be called, or not in simulated time. */
+function checkMethods(protocol: typeof Peer): void {
   const methods = methodsOf(protocol.prototype)
   for (const [name] of methodsOf(Peer.prototype))
     if (name in protocol && !(name in Peer))
@@ -169,7 +175,6 @@ function checkProtocol(exported: unknown): typeof Peer {
     if (other !== undefined)
       throw new TypeError(`it has a method ${name}(); did you mean ${other}()?`)
   }
-  return protocol
 }
 
 /** The methods along the prototype chain. The methods of subclasses come first. */
