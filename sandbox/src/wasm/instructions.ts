@@ -79,12 +79,14 @@ export function readOperand(reader: Reader, opcode: number): number {
     skipBulk(reader, operand)
   } else if (opcode === OP.block || opcode === OP.loop || opcode === OP.if) {
     operand = reader.byte()
-    if (operand !== EMPTY && (operand < 0x7c || operand > 0x7f))
+    // The four number types have consecutive codes, from F64 to I32.
+    if (operand !== EMPTY && (operand < F64 || operand > I32))
       refuse(`block type ${operand}`, start)
   } else if (INDEXED[opcode] === 1) {
     operand = reader.u32()
   } else if (opcode === OP.brTable) {
     operand = reader.u32()
+    // The default target follows the counted ones.
     for (let target = 0; target <= operand; target++) reader.u32()
   } else if (opcode === OP.callIndirect) {
     operand = reader.u32()

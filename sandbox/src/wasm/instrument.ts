@@ -65,11 +65,13 @@ export function instrument(instrumentation: Instrumentation, body: FunctionCode)
   const { code, deepen, dispatch, redirected, hook, probes } = instrumentation
   const { bytes } = code
   const writer = new Sink((body.end - body.start) * 2 + 64)
+  // The index of the first local that the rewriter adds.
   const scratch = body.parameters + body.locals
   const operands = storeLocals(scratch + 1)
   const marks = markSites(code, body)
   const sites = [...(instrumentation.sites.get(body.index) ?? [])]
   const deepening = new Set(deepeningWrites(code, body))
+  // The original bytes up to here are in `writer` already, or were replaced.
   let copied = body.first < body.afterLast ? code.start[body.first]! : body.end
   writer.raw(withScratch(bytes.subarray(body.start, copied)))
 

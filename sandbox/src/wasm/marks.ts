@@ -120,10 +120,12 @@ export function markSites(code: Code, body: FunctionCode): MarkSites {
       operands.length = 0
       continue
     }
+    // A store's value is on top of the stack, and its address is below that.
     if (isStore(opcode)) store(at, operand, operands.at(-2))
     operands.length = Math.max(0, operands.length - takes)
     if (opcode === OP.localSet || opcode === OP.localTee) {
       close(at, operand)
+      // Operands that were read from this local before no longer equal it.
       for (let index = 0; index < operands.length; index++)
         if (operands[index] === operand) operands[index] = UNKNOWN
     }

@@ -75,6 +75,7 @@ export function fromBase64(
     if (lastChunk === 'strict' || padding > 0 || length === 1)
       return stop('the base64 is incomplete')
   }
+  // The bits of the last digit that are too few for another byte.
   const extraBits = chunk % 2 ** ((6 * length) % 8)
   if (lastChunk === 'strict' && extraBits !== 0)
     return stop('the base64 has bits after its last byte')

@@ -85,6 +85,7 @@ export function operate([name, ...operands]: readonly Value[], services: Service
     case 'encode':
       return new TextEncoder().encode(text)
     case 'encodeInto': {
+      // A UTF-16 code unit takes at most three bytes of UTF-8.
       const bytes = new Uint8Array(Math.min(countOf(second), 3 * text.length))
       const { read, written } = new TextEncoder().encodeInto(text, bytes)
       return [read, bytes.subarray(0, written)]
