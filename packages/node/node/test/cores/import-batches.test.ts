@@ -203,7 +203,9 @@ for (const lost of ['import-many', 'probe-many', 'confirm'] as const)
     const cluster = holding(lost)
     const outcomes = cluster.request('A', imports(PAIR, IF_ABSENT))
     cluster.holds = () => false
-    cluster.wait(4_500)
+    cluster.wait(500)
+    assert.equal(cluster.count('request'), 0)
+    cluster.wait(4_000)
     assert.deepEqual(outcomes(), ['ok', 'ok'])
     cluster.release()
     assert.equal(cluster.count('write-many'), 0)
@@ -321,10 +323,12 @@ test('a coordinator checks a batch itself', () => {
   send(1, 'b1', imported({ quorum: { n: 20, r: 1, w: 1 } }))
   send(2, 'b1', record('{}'))
   send(3, 'c1', imported())
-  send(4, 'b1', imported(), { ...QUORUM, w: 3 })
+  send(4, 'b1', imported(), { ...QUORUM, n: 4 })
+  send(5, 'b1', imported(), { ...QUORUM, r: 3 })
+  send(6, 'b1', imported(), { ...QUORUM, w: 3 })
   assert.deepEqual(
     cluster.sent.map(({ message }) => message),
-    [1, 2, 3, 4].map((id) => ({ type: 'imported', id, results: [] }))
+    [1, 2, 3, 4, 5, 6].map((id) => ({ type: 'imported', id, results: [] }))
   )
 })
 
