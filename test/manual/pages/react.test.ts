@@ -72,12 +72,12 @@ test('a React application, from the first line to production and back', {
 
     await change('board.ts', '  list() {', '  list() { +')
     await overlay
-      .getByText(/board\.ts:14/)
+      .getByText(/board\.ts:15/)
       .first()
       .waitFor()
     await (await open(url!))
       .locator('vite-error-overlay')
-      .getByText(/board\.ts:14/)
+      .getByText(/board\.ts:15/)
       .first()
       .waitFor()
     await change('board.ts', '  list() { +', '  list() {')
