@@ -104,7 +104,8 @@ export function search({
       send(candidate, candidate)
     }
     // Once enough nodes have answered, the search does not wait for slow ones.
-    if (inFlight > (answers > BUCKET_NODES ? slow : 0) || over) return
+    const awaited = answers > BUCKET_NODES ? inFlight - slow : inFlight
+    if (awaited > 0 || over) return
     over = true
     done()
   }

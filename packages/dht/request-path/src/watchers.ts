@@ -361,6 +361,7 @@ export class Watchers {
     // The first watcher of each view makes the get, and the others ride along.
     const views = new Map<string, Watcher>()
     for (const watcher of watched.resting) {
+      // Consecutive watchers with the same cursor share one check.
       if (watcher.seen === undefined || watcher.seen !== lastChecked)
         isBehind = this.#changeSince(watched, watcher.seen) !== 'none'
       lastChecked = watcher.seen

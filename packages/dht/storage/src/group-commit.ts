@@ -83,10 +83,13 @@ export function createGroupCommit(engine: Engine) {
       for (const member of group) member.resolve()
     } catch (error) {
       const failure = failureOf(error)
-      if (failure.code !== 'DISK_FULL') broken = failure
-      if (failure.code === 'DISK_FULL' && group.length > 1)
+      const isDiskFull = failure.code === 'DISK_FULL'
+      if (isDiskFull && group.length > 1) {
         for (const member of group) await commitGroup([member])
-      else for (const member of group) member.reject(failure)
+        return
+      }
+      if (!isDiskFull) broken = failure
+      for (const member of group) member.reject(failure)
     }
   }
 

@@ -234,7 +234,8 @@ export class Lookup<Id> {
     if (range === undefined) return
     candidate.range = range
     const crowd = this.#candidates.filter((one) => one.range === range)
-    for (const one of crowd.length > PER_RANGE ? crowd : []) {
+    if (crowd.length <= PER_RANGE) return
+    for (const one of crowd) {
       if (one.state === 'answered') one.askedBy!.setbacks++
       one.state = 'distrusted'
     }

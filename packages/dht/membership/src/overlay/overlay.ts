@@ -573,13 +573,14 @@ export class Overlay {
       if (peer === undefined)
         this.#outsiders.set(id, { at: now(), is: named === undefined ? 'silent' : 'other' })
       else peer.hasAnswered ||= named !== undefined
-      if (peer === undefined && named === undefined) roster.silent.set(id, now())
+      const isSilentOutsider = peer === undefined && named === undefined
+      if (isSilentOutsider) roster.silent.set(id, now())
       else roster.silent.delete(id)
       // A first dial may fail because a machine is busy, or a relay is not ready, so it is retried.
       // Without that node, this one would disagree with all others about the homes of some keys,
       // and miss their writes. Nodes of the roster are redialled anyway.
       const [pauseMs, ...later] = retries
-      if (peer === undefined && named === undefined && pauseMs !== undefined)
+      if (isSilentOutsider && pauseMs !== undefined)
         after(pauseMs, () => {
           if (this.#isStopped || roster.has(id)) return
           const isMadeUp =

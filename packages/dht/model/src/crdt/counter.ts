@@ -37,7 +37,6 @@ export interface Span extends Write {
 
 export type Spans = readonly Span[]
 
-/** The spans in groups of one line each. */
 export function byLine<S extends Span>(spans: readonly S[]): (readonly S[])[] {
   return spans.length === 1 ? [spans] : [...Map.groupBy(spans, ({ line }) => line).values()]
 }
@@ -90,11 +89,13 @@ export function asRemoved(spans: Spans, { at }: Write): Spans {
 
 /**
  * The spans without the tombstones that are no longer needed. A tombstone is needed while a
- * concurrent write may have continued its span, or while it lies inside a live span. There can be
- * no such write if:
- * - the tombstone's line has made the state's last write, or
- * - that line's database has made it, and the line is an archive that covers the removal, or
- * - the removal is older than the longest partition.
+ * concurrent write may have continued its span, or while it lies inside a live span. Only the
+ * span's own line can continue it, so no such write is still to come if:
+ * - that line has made the state's `last` write. A write has seen all earlier ones of its line, and
+ *   the later ones will have seen the removal.
+ * - that line is an archive that reaches past the removal, and `last` belongs to the archive's
+ *   period. The archived lines have ended, and `last` comes from the database that wrote them.
+ * - the removal is older than the longest partition, so every concurrent write has arrived.
  */
 export function withoutTombstones(spans: Spans, last: Write): Spans {
   const isSettled = ({ line, removedAt }: Span): boolean => {
@@ -143,8 +144,7 @@ interface Candidate extends Span {
 /**
  * Merges the spans of two sides. A span is dropped if the other side has seen it and has no
  * overlapping span, because that side has then removed it.
- * @param a has the later archive of everybody, whose sum includes what that side has seen of the
- *   other's old spans
+ * @param a the side whose archive of everybody ends later
  */
 export function mergeSpans(a: Side, b: Side, place: (line: Line) => Line): Spans {
   const candidatesOf = (side: Side): Candidate[] =>
@@ -154,23 +154,37 @@ export function mergeSpans(a: Side, b: Side, place: (line: Line) => Line): Spans
       side,
       isSeen: side.isSeen(span)
     }))
-  const mergeLine = (ofLine: readonly Candidate[]): Spans => {
-    if (isGlobalArchive((ofLine[0] as Span).line)) {
-      const hasBoth = ofLine.some(({ side }) => side === b)
-      return ofLine.filter(({ side, isSeen }) => !isSeen || (side === a && hasBoth))
-    }
-    const isShared = (span: Candidate): boolean =>
-      ofLine.some((other) => other.side !== span.side && overlaps(other, span))
-    const kept = ofLine.filter((span) => !span.isSeen || isShared(span))
-    // A removal that has seen the last increment of a span has seen them all, even if its side has
-    // not summed them up.
-    const removalOf = ({ at }: Span) =>
-      kept.find((other) => other.at === at && isTombstone(other))?.removedAt
-    return outermost(
-      kept.map((span) => ({ ...span, removedAt: span.removedAt ?? removalOf(span) }))
-    )
-  }
+  const mergeLine = (ofLine: readonly Candidate[]): Spans =>
+    isGlobalArchive((ofLine[0] as Span).line) ? mergeGlobalArchive(ofLine, b) : mergeOneLine(ofLine)
   return summedUp(byLine([...candidatesOf(a), ...candidatesOf(b)]).flatMap(mergeLine))
+}
+
+/**
+ * Merges the spans that go into the archive of everybody. They come from many lines, so an overlap
+ * does not show that two of them hold the same increments. Instead, increments that both sides have
+ * seen are taken from `a`, whose archive ends later and has summed them up.
+ */
+function mergeGlobalArchive(candidates: readonly Candidate[], b: Side): Spans {
+  // If `b` has no span here, it has removed all the increments that it has seen.
+  const isRemovedByB = !candidates.some(({ side }) => side === b)
+  return candidates.filter(({ side, isSeen }) => {
+    if (!isSeen) return true
+    // A span of `b` that `a` has seen is in the sum of `a` already, or was removed there.
+    if (side === b) return false
+    return !isRemovedByB
+  })
+}
+
+/** Merges the two sides' spans of any other line. */
+function mergeOneLine(ofLine: readonly Candidate[]): Spans {
+  const isShared = (span: Candidate): boolean =>
+    ofLine.some((other) => other.side !== span.side && overlaps(other, span))
+  const kept = ofLine.filter((span) => !span.isSeen || isShared(span))
+  // A removal that has seen the last increment of a span has seen them all, even if its side has
+  // not summed them up.
+  const removalOf = ({ at }: Span) =>
+    kept.find((other) => other.at === at && isTombstone(other))?.removedAt
+  return outermost(kept.map((span) => ({ ...span, removedAt: span.removedAt ?? removalOf(span) })))
 }
 
 /** Drops each span that another one makes redundant. Of two equal ones, the first stays. */
@@ -178,9 +192,11 @@ function outermost(ofLine: Spans): Spans {
   const replaces = (outer: Span, inner: Span): boolean =>
     contains(outer, inner) && (isTombstone(outer) || !isTombstone(inner))
   const isRedundant = (span: Span, index: number): boolean =>
-    ofLine.some(
-      (other, at) => at !== index && replaces(other, span) && (at < index || !replaces(span, other))
-    )
+    ofLine.some((other, otherIndex) => {
+      if (otherIndex === index || !replaces(other, span)) return false
+      const areEqual = replaces(span, other)
+      return !areEqual || otherIndex < index
+    })
   return ofLine.filter((span, index) => !isRedundant(span, index))
 }
 

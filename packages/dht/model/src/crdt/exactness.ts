@@ -28,7 +28,10 @@ const UPGRADE_PREFIX = 'ffffffff'
 export function mergeExactly(a: Tree, b: Tree): boolean {
   if (hasOwnUpgrade(a, b) || hasOwnUpgrade(b, a)) return false
   const [seenByA, seenByB] = [a.writers.seen(b.writers), b.writers.seen(a.writers)]
-  let [hasAChanged, hasBChanged, areAlike] = [false, false, true]
+  let hasAChanged = false
+  let hasBChanged = false
+  // Whether each changed field has the same value on both sides, from ticks of the same rank.
+  let areAlike = true
   for (const [id, { key }] of new Map([...(a.root.entries ?? []), ...(b.root.entries ?? [])])) {
     if (typeOfEntry(a.declaration, key) !== UNDECLARED) continue
     const [ofA = NO_MARKS, ofB = NO_MARKS] = [a, b].map(({ root }) => root.entries?.get(id)?.marks)

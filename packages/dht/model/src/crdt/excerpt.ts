@@ -287,11 +287,13 @@ class Entries {
  */
 function endOfItem(bytes: Uint8Array, start: number): number {
   let at = start
+  // `left` counts the items that are still to be skipped. A container adds its own to them.
   for (let left = 1; left > 0; left--) {
     const first = bytes[at++]
     if (first === undefined) throw new WireError('it ends too early')
     const major = first >> 5
     let argument = first & 0x1f
+    // The values 24 to 27 say that the argument follows, in 1, 2, 4 or 8 bytes.
     if (argument >= 24) {
       const end = at + (1 << (argument & 3))
       for (argument = 0; at < end; at++) argument = 256 * argument + (bytes[at] ?? 0)

@@ -149,17 +149,21 @@ function writeText(text: string): boolean {
   let length = text.length
   for (let index = 0; index < text.length; index++) {
     const unit = text.charCodeAt(index)
-    // Each half of a surrogate pair takes two bytes.
+    // `length` has one byte for each unit already. In UTF-8, a unit below 0x800 takes two bytes, as
+    // does each half of a surrogate pair (0xd800 to 0xdfff). The others take three.
     if (unit >= 0x80) length += unit < 0x800 || (unit & 0xf800) === 0xd800 ? 1 : 2
   }
   writeHead(MAJOR.text, length)
   reserve(length)
   for (let index = 0; index < text.length; index++) {
     const point = text.codePointAt(index) as number
+    // The first byte has a 1 bit for each byte of the sequence, a 0, and the point's highest bits.
+    // Each following byte has the bits 10, and six more bits of the point.
     const following = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3
     target[writeAt++] = following === 0 ? point : (0xff80 >> following) | (point >> (6 * following))
     for (let shift = 6 * following - 6; shift >= 0; shift -= 6)
       target[writeAt++] = 0x80 | ((point >> shift) & 0x3f)
+    // A point of four bytes was a surrogate pair, so its second unit is skipped.
     if (following === 3) index++
   }
   return true

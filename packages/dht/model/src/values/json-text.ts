@@ -53,8 +53,11 @@ function checkNumbers(text: string, what: string, fractions: Fractions): number 
     else if (code === MINUS || (code >= ZERO && code <= NINE)) {
       const start = at
       let hasExponent = false
-      while (isInNumber(text.charCodeAt(at + 1)))
-        hasExponent = text.charCodeAt(++at) > NINE || hasExponent
+      while (isInNumber(text.charCodeAt(at + 1))) {
+        at++
+        // Of the characters in a number, only `e` and `E` come after the digits in ASCII.
+        if (text.charCodeAt(at) > NINE) hasExponent = true
+      }
       if (hasExponent || at + 1 - start >= INEXACT_DIGITS)
         checkNumber(text.slice(start, at + 1), what, fractions)
     }

@@ -27,11 +27,14 @@ export const WINDOW_BYTES = 2 ** 21
  */
 const SIGN_OF_LIFE = { bytes: 32 * 1024, ms: 100 }
 
+/** The header of a frame. A frame of this size carries no data. */
+const HEADER_BYTES = 12
+
 /**
  * A window update: version 0 · type 1 · no flags (2 bytes) · stream (4) · bytes of room (4). With
  * flags it would begin or end a stream.
  */
-const UPDATE = { bytes: 12, start: 0x00_01_0000, streamAt: 4 }
+const UPDATE = { start: 0x00_01_0000, streamAt: 4 }
 
 /**
  * Frames that wait are sent once they have this many bytes, so that backpressure reaches their
@@ -132,13 +135,13 @@ function withJoinedFrames(
     }
   }
   return (frame) => {
-    const isLast = frame.byteLength === UPDATE.bytes && frame.subarray()[1] === GO_AWAY
+    const isLast = frame.byteLength === HEADER_BYTES && frame.subarray()[1] === GO_AWAY
     if (isLast) resetUnsent(muxerOf().streams)
-    // A stream is still read after its connection has closed, and `resume()` would throw because
-    // yamux grants room then.
+    // A stream is still read after its connection has closed, and yamux then grants room. Sending
+    // that window update would make `resume()` throw, so it is dropped.
     if (connection.status !== 'open' && isWindowUpdate(frame)) return false
     if (waiting === undefined) {
-      if (frame.byteLength !== UPDATE.bytes || connection.status !== 'open') return send(frame)
+      if (frame.byteLength !== HEADER_BYTES || connection.status !== 'open') return send(frame)
       waiting = new Uint8ArrayList()
       holdingFrames.add(connection)
       setImmediate(flushLater)
@@ -174,7 +177,7 @@ function withSmallFrames(send: MessageStream['send']): MessageStream['send'] {
 
 function isWindowUpdate(frame: Uint8Array | Uint8ArrayList): boolean {
   return (
-    frame.byteLength === UPDATE.bytes &&
+    frame.byteLength === HEADER_BYTES &&
     Buffer.from(frame.subarray()).readUint32BE() === UPDATE.start
   )
 }
@@ -187,7 +190,7 @@ function endsProgramStream(
   frame: Uint8Array | Uint8ArrayList,
   { status, streams }: StreamMuxer
 ): boolean {
-  if (frame.byteLength !== UPDATE.bytes || status !== 'open') return false
+  if (frame.byteLength !== HEADER_BYTES || status !== 'open') return false
   const header = Buffer.from(frame.subarray())
   if ((header[3]! & FIN) === 0) return false
   const id = String(header.readUint32BE(UPDATE.streamAt))
@@ -213,7 +216,7 @@ function sendSignsOfLife(connection: MessageStream, muxer: StreamMuxer): void {
       return
     answeredAt = steadyMs()
     unanswered = 0
-    const update = Buffer.alloc(UPDATE.bytes)
+    const update = Buffer.alloc(HEADER_BYTES)
     update.writeUint32BE(UPDATE.start)
     update.writeUint32BE(Number(stream.id), UPDATE.streamAt)
     connection.send(update)

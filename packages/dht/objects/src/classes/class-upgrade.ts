@@ -54,7 +54,11 @@ export function classUpgrade(
 
 /**
  * The run that follows those with these outcomes, or the result. A dry run of a deploy takes the
- * same steps, outside of any event.
+ * same steps, outside of any event. There are up to three runs, in this order:
+ *
+ * 1. `former`: a trial of the former code, if that is a class. It reports the former fields.
+ * 2. `trial`: a trial of the new code. It reports the new fields and their initial values.
+ * 3. `upgrade`: the new code upgrades the state, by a plan that compares the two.
  */
 export function nextUpgradeRun(
   outcomes: readonly Outcome[],

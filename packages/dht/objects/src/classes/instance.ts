@@ -173,15 +173,13 @@ function upgradeStep<C extends EventFacts>(
     if ('next' in upgrade) return upgrade.next
     runs += upgrade.runs
     const outcome = withUpgradedFields(facts.key, version, upgrade.outcome)
-    const failure = outcome.ok
-      ? outcome.decision === 'refuse'
-        ? NOT_UPGRADED
-        : undefined
-      : outcome.failure
-    if (failure !== undefined && (isRequired || isTransient(failure)))
-      return { do: 'fail', failure }
-    if (failure !== undefined) continue
-    const upgraded = upgradedVersion(facts, version, outcome as Succeeded, terms)
+    if (!outcome.ok || outcome.decision === 'refuse') {
+      const failure = outcome.ok ? NOT_UPGRADED : outcome.failure
+      if (isRequired || isTransient(failure)) return { do: 'fail', failure }
+      // This version keeps its former code.
+      continue
+    }
+    const upgraded = upgradedVersion(facts, version, outcome, terms)
     after[live.indexOf(version)] = upgraded
     made.set(upgraded, dotsOf(facts, version))
   }

@@ -133,6 +133,35 @@ export function renamedFields(
 }
 
 /**
+ * The values of an instance that move to another name: to a field, or to a new setter.
+ * @param wasKnown whether the instance has had a field of this name
+ */
+function renamedValues(
+  stored: readonly string[],
+  former: ClassFields | undefined,
+  next: ClassFields,
+  wasKnown: (field: string) => boolean
+): UpgradePlan['renamed'] {
+  const fields = [...next.valued, ...next.empty]
+  const formerFields = former === undefined ? stored : [...former.valued, ...former.empty]
+  // If a renamed value fits two names, `renamedFields` takes the later. So names that the instance
+  // has had come first, and keep their own values.
+  const targets = [...fields.filter(wasKnown), ...fields.filter((field) => !wasKnown(field))]
+  const toFields = renamedFields(formerFields, targets).filter(
+    ([from]) => stored.includes(from) || former?.valued.includes(from)
+  )
+  // A stored field may also be renamed to a new setter, as from `_count` to `set count`.
+  const unmoved = formerFields.filter(
+    (field) => stored.includes(field) && !toFields.some(([from]) => from === field)
+  )
+  const newSetters = (next.setters ?? []).filter((name) => !former?.setters?.includes(name))
+  const toSetters = renamedFields(unmoved, [...fields, ...newSetters]).filter(([, to]) =>
+    newSetters.includes(to)
+  )
+  return [...toFields, ...toSetters]
+}
+
+/**
  * Returns the plan, and the removed fields that the instance remembers afterwards. Three phases:
  * find the renamed fields; classify each other field that has an initial value as added, lost,
  * converted or left alone; then update the list of removed fields.
@@ -150,23 +179,13 @@ export function planUpgrade(
   const hadValues = new Map(removed?.fields.map(({ name, hadValue }) => [name, hadValue]))
   const fields = [...next.valued, ...next.empty]
   const formerFields = former === undefined ? stored : [...former.valued, ...former.empty]
-  // Phase 1. If a renamed value fits two names, `renamedFields` takes the later. So names that the
-  // instance has had come first, and keep their own values.
-  const returning = fields.filter((field) => stored.includes(field) || hadValues.has(field))
-  const targets = [...returning, ...fields.filter((field) => !returning.includes(field))]
-  const renamed = renamedFields(formerFields, targets).filter(
-    ([from]) => stored.includes(from) || former?.valued.includes(from)
-  )
-  const [formerSetters, setters] = [former?.setters ?? [], next.setters ?? []]
-  // A stored field may also be renamed to a new setter, as from `_count` to `set count`.
-  const left = formerFields.filter(
-    (field) => stored.includes(field) && !renamed.some(([from]) => from === field)
-  )
-  const newSetters = setters.filter((name) => !formerSetters.includes(name))
-  renamed.push(
-    ...renamedFields(left, [...fields, ...newSetters]).filter(([, to]) => newSetters.includes(to))
-  )
-  const goneSetters = formerSetters.filter((name) => !setters.includes(name)).map(bare)
+  // Phase 1: find the renamed fields.
+  const wasKnown = (field: string): boolean => stored.includes(field) || hadValues.has(field)
+  const renamed = renamedValues(stored, former, next, wasKnown)
+  const isRenamedTo = (field: string): boolean => renamed.some(([, to]) => to === field)
+  const goneSetters = (former?.setters ?? [])
+    .filter((name) => !next.setters?.includes(name))
+    .map(bare)
   const plan: UpgradePlan = { fields, added: [], renamed, lost: [], converted: [], unkept: [] }
   // A field that leaves the class may hold the value of one that returns. Example: an onUpgrade
   // moved `name` to `title`, and this upgrade rolls that back.
@@ -175,7 +194,10 @@ export function planUpgrade(
     [...stored, ...formerFields].some(
       (name) => !fields.includes(name) && !renamed.some(([from]) => from === name)
     )
-  const returns = (field: string, list: string[]): void => {
+  /**
+   * Lists a field that has lost its value. It is `unkept` if no other field can hold that value.
+   */
+  const listIn = (list: string[], field: string): void => {
     list.push(field)
     if (!isAnyLeaving) plan.unkept.push(field)
   }
@@ -191,32 +213,26 @@ export function planUpgrade(
   //   it replaces a setter                                `converted`
   //   otherwise                                           `added`
   for (const field of next.valued) {
-    const isPresent =
-      formerFields.includes(field) ||
-      stored.includes(field) ||
-      renamed.some(([, to]) => to === field)
+    const isPresent = formerFields.includes(field) || stored.includes(field) || isRenamedTo(field)
     // The name under which the field may have been removed earlier.
-    const was =
-      (isPresent ? undefined : namesOf(field).find((name) => hadValues.has(name))) ?? field
-    if (was !== field && stored.includes(was)) renamed.push([was, field])
+    const oldName = isPresent
+      ? field
+      : (namesOf(field).find((name) => hadValues.has(name)) ?? field)
+    if (oldName !== field && stored.includes(oldName)) renamed.push([oldName, field])
     // Undefined if the field was never removed.
-    const hadValue = hadValues.get(was)
-    hadValues.delete(was)
+    const hadValue = hadValues.get(oldName)
+    hadValues.delete(oldName)
     // The field keeps its value, or stays used up.
-    if (
-      stored.includes(field) ||
-      former?.valued.includes(field) ||
-      renamed.some(([, to]) => to === field)
-    )
-      continue
+    if (stored.includes(field) || former?.valued.includes(field) || isRenamedTo(field)) continue
     const isOptional = next.optional.includes(field)
     // Undefined if the former version is unknown.
     const wasDeclared = former?.empty.some((name) => namesOf(field).includes(name))
-    if (hadValue && !isOptional && !wasDeclared) returns(field, plan.lost)
+    if (hadValue && !isOptional && !wasDeclared) listIn(plan.lost, field)
     // A field that was removed earlier is not new. Nor is an optional one, unless the former
     // version is known to have lacked it.
-    if (hadValue !== undefined || (isOptional && wasDeclared !== false)) continue
-    if (goneSetters.includes(bare(field))) returns(field, plan.converted)
+    const isNew = hadValue === undefined && (!isOptional || wasDeclared === false)
+    if (!isNew) continue
+    if (goneSetters.includes(bare(field))) listIn(plan.converted, field)
     // The Bloom filter of removed names has false positives, so the author has to decide, in
     // onUpgrade.
     else if (mayHave(removed?.filter, field)) plan.lost.push(field)

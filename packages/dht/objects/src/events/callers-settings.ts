@@ -4,6 +4,7 @@
 // caller's data only if the code assigns it by name.
 import {
   decodeBoxed,
+  type EncodedValue,
   includesBytes,
   isPlainObject,
   PLAIN_VALUE_BYTES,
@@ -18,6 +19,12 @@ const SETTINGS = ['replication', 'source'].map((name) => ({
   assignment: new RegExp(String.raw`\.${name}\s*(?:\?\?|\|\||&&)?=(?!=)`)
 }))
 
+/** The data that a caller passes to code that is stored already: in an update, or in a get. */
+function callersDataIn(request: EventFacts['request']): EncodedValue | undefined {
+  if (request.op === 'put') return request.code === undefined ? request.value : undefined
+  return request.op === 'get' ? request.payload : undefined
+}
+
 /**
  * A failure if the event has copied a setting from the caller's data into the state of a single
  * object.
@@ -26,8 +33,7 @@ export function refusedSetting(
   { edits }: CommitStep,
   { request, live }: EventFacts
 ): Step | undefined {
-  const isUpdate = request.op === 'put' && request.code === undefined
-  const data = isUpdate ? request.value : request.op === 'get' ? request.payload : undefined
+  const data = callersDataIn(request)
   if (data === undefined) return undefined
   for (const { content } of edits) {
     if (content?.code === undefined) continue
@@ -35,8 +41,10 @@ export function refusedSetting(
       // CBOR stores property names verbatim, so most events end here.
       if (!includesBytes(data, bytes)) continue
       const setting = propertiesOf(content)?.[name]
+      // `source` is a setting only with the value 'public'.
       if (setting === undefined || (name === 'source' && setting !== 'public')) continue
-      if (live.some((version) => areEqual(propertiesOf(version)?.[name], setting))) continue
+      const isUnchanged = live.some((version) => areEqual(propertiesOf(version)?.[name], setting))
+      if (isUnchanged) continue
       // Instances are exempt: their stored code is only a stub that names the class, so it cannot
       // be searched for the assignment.
       if (parseStub(content.code.source) !== undefined || assignment.test(content.code.source))

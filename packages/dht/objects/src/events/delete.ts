@@ -66,23 +66,26 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
       'the context covers none of the versions that are there now; get the object, and delete with the context that the get answers'
     return { do: 'fail', failure: { code: 'CONFLICT', message } }
   }
+  // A forced delete passes over the creator's protection, and runs no onDelete.
   const asked = force ? [] : own
   const barred = asked.filter((sibling) => isBarred(facts, sibling))
   const foreign = barred.at(-1)
-  if (
+  // The delete fails if the caller is barred from every version that has code. Otherwise the barred
+  // versions only stay.
+  const isBarredFromAll =
     foreign !== undefined &&
     own.every((sibling) => sibling.code === undefined || barred.includes(sibling))
-  )
-    return { do: 'fail', failure: notCreator(facts, foreign, live, 'delete') }
+  if (isBarredFromAll) return { do: 'fail', failure: notCreator(facts, foreign, live, 'delete') }
   const deciders = asked.filter((sibling) => handles(sibling, 'onDelete'))
   // A rival is an independently created object under the same key (../versions/rivals.ts). If one
   // of equal rank refuses or fails, it stays, and the others are deleted.
   const staying = ignoredRefusers(facts, deciders, outcomes)
   const targets = seen.filter((sibling) => !staying.includes(sibling) && !barred.includes(sibling))
-  for (const outcome of staying.length === 0 ? outcomes : []) {
-    if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
-    if (outcome.decision === 'refuse') return refused('onDelete')
-  }
+  if (staying.length === 0)
+    for (const outcome of outcomes) {
+      if (!outcome.ok) return { do: 'fail', failure: outcome.failure }
+      if (outcome.decision === 'refuse') return refused('onDelete')
+    }
   const next = deciders[outcomes.length]
   if (next?.code !== undefined) {
     const { payload } = request

@@ -78,9 +78,10 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   )
   const upgrades: Succeeded[] = []
   const edits: Edit[] = []
-  let at = 1
+  // So far only the load has used an outcome.
+  let usedOutcomes = 1
   for (const version of former) {
-    const upgraded = upgrade(facts, version, newCode, at, loaded)
+    const upgraded = upgrade(facts, version, newCode, usedOutcomes, loaded)
     if ('next' in upgraded) return upgraded.next
     const isRepeated = handles(version, 'onUpgrade') && !isClass(code)
     const checked = isRepeated
@@ -91,7 +92,7 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
       : upgraded.outcome
     const outcome = withUpgradedFields(facts.key, version, checked)
     if (!outcome.ok) return failDeploy(outcome)
-    at += upgraded.runs
+    usedOutcomes += upgraded.runs
     upgrades.push(outcome)
     edits.push({
       supersedes: dotsOf(facts, version),
@@ -108,7 +109,7 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   const decided = { ...facts, outcomes: [loaded, ...upgrades] }
   const commit = (final: readonly Edit[]): Step =>
     commitPut(decided, final, { ...localChange(decided), quorum: facts.quorum })
-  return afterDeployMerge({ ...facts, live, outcomes: outcomes.slice(at) }, edits, commit)
+  return afterDeployMerge({ ...facts, live, outcomes: outcomes.slice(usedOutcomes) }, edits, commit)
 }
 
 /** The live versions that the caller deploys to, or why it may not. */

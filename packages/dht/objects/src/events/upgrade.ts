@@ -29,7 +29,8 @@ export function upgrade(
   at: number,
   loaded?: Outcome
 ): { readonly next: Step } | Upgraded {
-  const [plain, former] = [plainStateOf(version), version.code]
+  const plain = plainStateOf(version)
+  const former = version.code
   // With the same code, the deploy only adds a signature or the mark `isDeployed`, so no upgrade
   // runs.
   const isSameCode = former?.hash === code.hash
@@ -39,9 +40,11 @@ export function upgrade(
   if (failure !== undefined) return { next: { do: 'fail', failure } }
   if (isClass(code) && !isSameCode) return classUpgrade(facts, version, code, at)
   // Only loading the code shows its crdt types, which may rename fields.
-  const loads = Number(loaded === undefined && code.handlers.includes(CRDT_MARK))
-  const types = loads === 0 ? loaded : facts.outcomes[at]
-  if (loads > 0 && types === undefined) return { next: invoke(facts, code, 'load', {}) }
+  const needsLoad = loaded === undefined && code.handlers.includes(CRDT_MARK)
+  // The number of runs before the upgrade's own.
+  const loads = needsLoad ? 1 : 0
+  const types = needsLoad ? facts.outcomes[at] : loaded
+  if (needsLoad && types === undefined) return { next: invoke(facts, code, 'load', {}) }
   if (types?.ok === false) return { outcome: types, runs: loads }
   const outcome = facts.outcomes[at + loads]
   if (outcome !== undefined) return { outcome, runs: loads + 1 }

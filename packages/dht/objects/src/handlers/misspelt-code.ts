@@ -116,22 +116,28 @@ function isQuotedOrComment(source: string, index: number): boolean {
  * @param text begins with the first argument
  */
 function keysOfArgument(text: string, position: number): string[] {
-  const tokens = (text.match(TOKEN) ?? []).filter((token) => !/^\/[/*]/.test(token))
+  const isComment = (token: string): boolean => /^\/[/*]/.test(token)
+  const tokens = (text.match(TOKEN) ?? []).filter((token) => !isComment(token))
   const keys: string[] = []
+  // The brackets that are open: 0 between the arguments, 1 among the literal's own keys.
   let depth = 0
   let argument = 0
   let isInLiteral = false
   for (const [at, token] of tokens.entries()) {
+    const following = tokens[at + 1] ?? ''
     const beginsItem = at === 0 || tokens[at - 1] === ',' || tokens[at - 1] === '{'
     if (depth === 0 && argument === position && token === '{' && beginsItem) isInLiteral = true
-    const isKey = isInLiteral && depth === 1 && beginsItem && /^[:,}]$/.test(tokens[at + 1] ?? '')
+    // A key is followed by a colon or, as a shorthand, by the end of its item.
+    const isKey = isInLiteral && depth === 1 && beginsItem && /^[:,}]$/.test(following)
     if (isKey && /^['"]?[\w$]+['"]?$/.test(token)) keys.push(token.replace(/['"]/g, ''))
     if (/^[([{]$/.test(token)) depth++
     if (/^[)\]}]$/.test(token)) depth--
     if (depth === 0 && token === ',') argument++
-    // A literal that is followed by `[…]` or `.…` is a table from which the options are taken.
-    if (isInLiteral && depth === 0) return /^[[.]$/.test(tokens[at + 1] ?? '') ? [] : keys
-    if (depth < 0) break
+    // A literal that is followed by `[…]` or `.…` is a table from which the options are taken, so
+    // its keys are not options.
+    if (isInLiteral && depth === 0) return /^[[.]$/.test(following) ? [] : keys
+    const hasCallEnded = depth < 0
+    if (hasCallEnded) break
   }
   return []
 }

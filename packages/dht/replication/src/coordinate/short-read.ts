@@ -137,7 +137,8 @@ export class ShortRead {
 
   /**
    * Passes the node's answer to the reader, at once or when it comes. Returns false if the reader
-   * has to ask the node itself: it was not asked, or not for its copy.
+   * has to ask the node itself: the node was not asked, or it was asked only for its history, and
+   * that cannot stand for its copy (`#asCopy`) or has not arrived yet.
    */
   handOver(node: NodeId, reader: RemoteReader): boolean {
     const question = this.questions.find((asked) => asked.node === node && asked.heir === undefined)

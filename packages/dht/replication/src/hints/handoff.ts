@@ -247,18 +247,17 @@ export class Handoff {
         const homes = isAlone
           ? [delivery.home]
           : list.slice(0, (ownQuorum(record) ?? options.quorum).n)
-        if (homes.includes(delivery.home)) {
-          if (this.#isStranded(homes, record))
-            for (const home of homes)
-              if (!this.hints.keepsFor(home, delivery.key)) this.keepForUnserved(home, delivery.key)
-          // A home that is up has refused the copy.
-          const obstacle = isDown(delivery.home) ? 'home' : 'copy'
-          this.hints.failed(delivery, obstacle === 'copy')
-          this.#release(delivery, obstacle)
-        } else {
+        if (!homes.includes(delivery.home)) {
           const others = homes.filter((node) => node !== self)
-          this.#send(others, delivery, record, 'hintsRehomed')
+          return this.#send(others, delivery, record, 'hintsRehomed')
         }
+        if (this.#isStranded(homes, record))
+          for (const home of homes)
+            if (!this.hints.keepsFor(home, delivery.key)) this.keepForUnserved(home, delivery.key)
+        // If the home is up, it has refused this copy, so the copy is the obstacle.
+        const obstacle = isDown(delivery.home) ? 'home' : 'copy'
+        this.hints.failed(delivery, obstacle === 'copy')
+        this.#release(delivery, obstacle)
       })
     )
   }

@@ -133,7 +133,8 @@ export class ExtraCopies {
         // An empty digest means that the node has no copy, so it need not hear of a deletion.
         const isDone = holder.until <= now() || (isDeleted && holder.digest === '')
         if (isDeleted || isDone) holders.delete(node)
-        if (isDone || !(isDeleted || nodes.includes(node))) continue
+        const isAddressed = isDeleted || nodes.includes(node)
+        if (isDone || !isAddressed) continue
         if (holder.digest === digest) counts.add('copiesSpared')
         else {
           count++

@@ -99,6 +99,13 @@ function lacksOnlyPruned(known: CausalHistory, record: ObjectRecord): boolean {
   return record.siblings.every(({ dot }) => covers(known.context, dot))
 }
 
+/** Combines the homes' answers. A refusal is excused only if another home is ahead. */
+function jointConfirmation(answers: readonly Answer[]): Confirmation {
+  if (answers.includes('no')) return 'no'
+  if (answers.includes('ahead')) return 'ahead'
+  return answers.includes('refused') ? 'no' : 'yes'
+}
+
 export class Vouching {
   readonly #init: VouchingInit
 
@@ -117,28 +124,9 @@ export class Vouching {
     copy: HeldCopy,
     done: (all: Verdict) => void
   ): void {
-    const { key, record } = copy
-    const { isOld, isPurgeable, options, wall } = this.#init
-    const askEach = (sendTo: SendTo): void => {
-      const answers: Answer[] = []
-      let ahead: NodeId | undefined
-      if (homes.length === 0) return done('yes')
-      for (const [rank, home] of homes.entries())
-        this.#ask(home, copy, sendTo, (answer) => {
-          const mustVouch = rank < this.#init.n
-          answers.push(answer === 'refused' && mustVouch ? 'no' : answer)
-          if (answer === 'ahead') ahead = home
-          if (answers.length < homes.length) return
-          const hasToStay = down > 0 || answers.includes('no')
-          if (hasToStay && ahead !== undefined && isAgeing(record, options.graceMs, wall()))
-            return this.#learnFrom(ahead, key, done, () => done('no'))
-          const late = answers.filter((one) => typeof one === 'object')
-          if (late.length === homes.length + down) this.#makeRival(key, record, late, done)
-          else if (late.length > 0 || answers.includes('no')) done('no')
-          else if (answers.includes('ahead')) done('ahead')
-          else done(answers.includes('refused') ? 'no' : 'yes')
-        })
-    }
+    const { record } = copy
+    const { isOld, isPurgeable, options } = this.#init
+    const askEach = (sendTo: SendTo): void => this.#askEach(homes, down, copy, sendTo, done)
     if (!isOld(record) || isPurgeable(record)) return askEach('all')
     surveyHomes(this.#init, { ...copy, homes }, ({ isKnown, superseding, witnesses, silent }) => {
       const mayBeDeleted = witnesses + silent + down >= WITNESSES
@@ -147,6 +135,39 @@ export class Vouching {
       else if (!mayBeDeleted) askEach('all')
       else done(silent === 0 && witnesses >= WITNESSES ? 'unknown' : 'no')
     })
+  }
+
+  /** Asks each home to vouch, and decides once all have answered. */
+  #askEach(
+    homes: readonly NodeId[],
+    down: number,
+    copy: HeldCopy,
+    sendTo: SendTo,
+    done: (all: Verdict) => void
+  ): void {
+    if (homes.length === 0) return done('yes')
+    const { key, record } = copy
+    const { options, wall } = this.#init
+    const answers: Answer[] = []
+    let ahead: NodeId | undefined
+    const decide = (): void => {
+      const hasToStay = down > 0 || answers.includes('no')
+      if (hasToStay && ahead !== undefined && isAgeing(record, options.graceMs, wall()))
+        return this.#learnFrom(ahead, key, done, () => done('no'))
+      const late = answers.filter((one) => typeof one === 'object')
+      const isLateForAll = late.length === homes.length + down
+      if (isLateForAll) return this.#makeRival(key, record, late, done)
+      done(late.length > 0 ? 'no' : jointConfirmation(answers))
+    }
+    for (const [rank, home] of homes.entries())
+      this.#ask(home, copy, sendTo, (answer) => {
+        // Only a home beyond the default N may refuse the copy without blocking the drop.
+        const mustVouch = rank < this.#init.n
+        answers.push(answer === 'refused' && mustVouch ? 'no' : answer)
+        if (answer === 'ahead') ahead = home
+        if (answers.length < homes.length) return
+        decide()
+      })
   }
 
   /**

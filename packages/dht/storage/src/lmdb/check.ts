@@ -190,6 +190,8 @@ function* walkTree(file: PagedFile, tree: Tree, waiting: Tree[]): Generator<void
     // There are more pages than the head says, because of a cycle or a page of another tree.
     if (branches > tree.branchPages || leaves > tree.leafPages)
       throw new BadPage('DAMAGED', number, 'is one too many')
+    // A node's header has 6 bytes, and then the length of its key in 2. In a branch, the 6 are the
+    // number of a child page. In a leaf, they are the length of the data (4) and its kind (2).
     for (const node of nodes) {
       if (flags === BRANCH) {
         open.push(BigInt(page.readUInt32LE(node)) | (BigInt(page.readUInt16LE(node + 4)) << 32n))

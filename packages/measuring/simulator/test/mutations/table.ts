@@ -345,8 +345,8 @@ const REPLICATION: readonly Mutation[] = [
     what: 'never moves the copies that it keeps for a dead home',
     caughtBy: 'left-before-anybody-knew.txt',
     file: 'dht/replication/src/hints/handoff.ts',
-    find: 'if (homes.includes(delivery.home)) {',
-    replace: 'if (homes.length > 0) {'
+    find: 'if (!homes.includes(delivery.home)) {',
+    replace: 'if (homes.length === 0) {'
   },
   {
     what: 'forgets its hints when it starts',
