@@ -559,7 +559,9 @@ export class Order {
 
   /** Dispatches one message, from a peer or from this node itself, to the part that handles it. */
   #take(from: NodeId, message: GroupMessage): void {
-    if (message.group >= (this.#groupSet?.groups ?? 1)) {
+    // Until the groups are founded, only messages for group 0 are taken.
+    const isUnknownGroup = message.group >= (this.#groupSet?.groups ?? 1)
+    if (isUnknownGroup) {
       if (message.type === 'find')
         this.#send(from, { type: 'found', group: message.group, epoch: 0 })
       return
@@ -700,6 +702,8 @@ export class Order {
       query.caller.connection?.event !== 'leave' &&
       (query.caller.object === undefined || mayExport(origin))
     const caller = isVouched ? prove(query.request, query.caller) : UNPROVEN
+    // The node that has passed the request on may be at fault, so the origin is told to ask
+    // elsewhere.
     if (caller === UNPROVEN && from !== origin) reply(NOT_HERE)
     else if ('code' in caller) reply(failed(caller))
     else group.service.ask(caller === query.caller ? query : { ...query, caller }, reply, sender)

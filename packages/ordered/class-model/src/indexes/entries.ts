@@ -154,12 +154,9 @@ export class Indexer {
       found = value
     }
     const list = found
-    return list === undefined
-      ? NO_ITEM
-      : (list instanceof Set ? contentOf(list) : (list as readonly Value[])).map((value) => ({
-          list,
-          value
-        }))
+    if (list === undefined) return NO_ITEM
+    const values = list instanceof Set ? contentOf(list) : (list as readonly Value[])
+    return values.map((value) => ({ list, value }))
   }
 
   /**

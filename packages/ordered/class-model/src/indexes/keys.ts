@@ -83,11 +83,13 @@ export function splitPosition(
       at++
     } else if (tag === TAGS.bigint) {
       const isNegative = take(1) === '\0'
-      const magnitude = (bytes: number): bigint =>
-        BigInt(
-          `0x0${Buffer.from(isNegative ? flipped(take(bytes)) : take(bytes), 'latin1').toString('hex')}`
-        )
-      values.push(magnitude(Number(magnitude(2))) * (isNegative ? -1n : 1n))
+      const takeUnsigned = (length: number): bigint => {
+        const bytes = isNegative ? flipped(take(length)) : take(length)
+        return BigInt(`0x0${Buffer.from(bytes, 'latin1').toString('hex')}`)
+      }
+      const length = Number(takeUnsigned(2))
+      const magnitude = takeUnsigned(length)
+      values.push(isNegative ? -magnitude : magnitude)
     } else throw malformed()
   }
   return { values, rest: position.slice(at) }
@@ -150,7 +152,11 @@ export function spanOfBounds(
   start: string,
   keyOf: (value: unknown) => string
 ): Span {
-  const [lower, upper] = [[''], [END]]
+  // Each bound adds limits, and the tightest win. The span lies strictly between them. A position
+  // continues after its field, so all positions with a value sort after its key, and before that
+  // key with END.
+  const lower = ['']
+  const upper = [END]
   let tag: string | undefined
   for (const [name, value] of Object.entries(bounds)) {
     if (value === undefined) continue
@@ -167,6 +173,7 @@ export function spanOfBounds(
     if (tag !== undefined && !bound.startsWith(tag))
       throw invalid(`the bounds of ${field} have mixed types`)
     tag = bound.charAt(0)
+    // A prefix limits both ends.
     if (!name.startsWith('lt')) lower.push(name === 'gt' ? bound + END : bound)
     if (!name.startsWith('gt')) upper.push(name === 'lt' ? bound : bound + END)
     // An open end stops at the values of another type.

@@ -234,11 +234,14 @@ export class Arrivals {
       await sleep(CHECK_MS)
       for (const [name, markedAt] of [...this.#due]) {
         const isOver = this.#inFlight === 0 && steady() - this.#lastAt >= QUIET_MS
-        if (stopping.aborted || (!isOver && steady() - markedAt < RENEW_MS)) continue
+        const needsWrite = isOver || steady() - markedAt >= RENEW_MS
+        if (stopping.aborted || !needsWrite) continue
         if (isOver) this.#due.delete(name)
-        const isMarked = await this.#mark(name, !isOver)
-        if (!isOver || !isMarked) this.#due.set(name, steady())
-        if (!isMarked) await sleep(RENEW_MS)
+        const isWritten = await this.#mark(name, !isOver)
+        // The class stays due until its mark has been cleared.
+        const isCleared = isOver && isWritten
+        if (!isCleared) this.#due.set(name, steady())
+        if (!isWritten) await sleep(RENEW_MS)
       }
     }
     this.#isRunning = false

@@ -166,8 +166,11 @@ export class ComputedIndex {
     const { scanOrdered, steady, warn } = this.#parts
     const listing = ++this.#listings
     let answeredAt = steady()
-    let [instances, bytes] = [0, 0]
-    let [isSlow, isRefused] = [false, false]
+    let instances = 0
+    let bytes = 0
+    // Whether this listing has had to answer before its end.
+    let isSlow = false
+    let isRefused = false
     const publish = (isProvisional: boolean): void => {
       const rows = this.#rows.values().filter((kept) => kept.listing >= this.#oldest)
       const listed = computedFrom(rows.map(({ row }) => row).toArray())
@@ -193,7 +196,10 @@ export class ComputedIndex {
       isRefused ||= silent.length > 0
       if (isRefused || bytes > LISTING.bytes || next === undefined) break
       if (isSlow && this.#isIdle) return
-      if (instances < LARGE_CLASS.instances || steady() - answeredAt < LISTING.waitMs) continue
+      // The queries of a small class always wait for the whole listing.
+      const isAnswerDue =
+        instances >= LARGE_CLASS.instances && steady() - answeredAt >= LISTING.waitMs
+      if (!isAnswerDue) continue
       if (this.#provisional === undefined)
         warn(
           `queries of the class ${this.#className} are provisional, because listing it takes too long`

@@ -54,24 +54,33 @@ type Check = (what: string, item: ClassCreator | undefined) => void
 export function guardOf(parts: ClassParts, catalog: Catalog): ClassGuard {
   return (request, live, caller, isStranger) => {
     const key = isOrdered(request.key) ? bareKey(request.key) : ''
-    if (key !== CATALOG_KEY && key !== RELEASES_KEY) {
-      if (!isStranger) return undefined
-      if (!UNDER_HASH.test(key)) return instanceFailure(parts, catalog, request, caller)
-    }
+    const isAlwaysGuarded = key === CATALOG_KEY || key === RELEASES_KEY
+    if (!isAlwaysGuarded && !isStranger) return undefined
+    const isOwnKey = isAlwaysGuarded || UNDER_HASH.test(key)
+    if (!isOwnKey) return instanceFailure(parts, catalog, request, caller)
+
+    // Halley's own keys hold plain values. Reads pass, but no such key may become an instance, or
+    // get code or a lifetime.
     if ('instance' in request) return ONLY_PUTS
     if (request.op !== 'put' && request.op !== 'delete') return undefined
     const put = request.op === 'put' ? request : undefined
     const offered = put && plainValueOf(put)
     if (put !== undefined && offered === undefined) return ONLY_PUTS
+
     const ownership = put?.ownerProof === undefined ? {} : { ownerProof: put.ownerProof }
     const check: Check = (what, item) => checkCreator(parts, what, item, ownership, caller)
     try {
-      const [before, after] = [decoded(live[0]?.state), decoded(offered)]
-      if (key === CATALOG_KEY)
-        return put ? checkCatalog(check, before, after, isStranger) : ONLY_PUTS
-      if (key !== RELEASES_KEY) return contentFailure(catalog, key, before, put && after)
-      check('the list of releases', creatorOfReleases(before, live[0]))
-      return undefined
+      const before = decoded(live[0]?.state)
+      const after = decoded(offered)
+      switch (key) {
+        case CATALOG_KEY:
+          return put ? checkCatalog(check, before, after, isStranger) : ONLY_PUTS
+        case RELEASES_KEY:
+          check('the list of releases', creatorOfReleases(before, live[0]))
+          return undefined
+        default:
+          return contentFailure(catalog, key, before, put && after)
+      }
     } catch (error) {
       if (!(error instanceof CodedError)) throw error
       return { code: error.code, message: error.message }

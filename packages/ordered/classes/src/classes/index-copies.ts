@@ -334,6 +334,8 @@ export class IndexCopies {
         return { ...empty, entries: [...indexed.entries], bytes: indexed.bytes }
       }
       if (!('code' in state)) return rowWith(state)
+      // The copy could not be upgraded. The stored state may still serve (`fitByNotes`). Otherwise
+      // the instance is left out.
       const noted = await this.#shapes.check(record, index, reader, [stub], fitByNotes)
       if ('missing' in noted) return { ...rowWith(stored.state), missing: noted.missing }
       if (state === TOO_LARGE)

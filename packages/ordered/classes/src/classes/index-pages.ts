@@ -198,6 +198,15 @@ interface Scan {
   readonly correction: Correction | undefined
 }
 
+/** The entries, sorted by position in the direction of the query. */
+function inQueryOrder(
+  entries: ReadonlyMap<string, Uint8Array>,
+  reverse: boolean
+): [string, Uint8Array][] {
+  const direction = reverse ? -1 : 1
+  return [...entries].sort(([a], [b]) => (a < b ? -direction : direction))
+}
+
 /**
  * Reads entries in the query's order, and collects those that match, until something runs out
  * (`Scan.end`). The first read also sets `spans` and `passes`.
@@ -244,9 +253,10 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
    */
   const verified = async ({ answer, entriesOf }: Found): Promise<IndexAnswer> => {
     if (entriesOf === undefined) return answer
-    // The more entries have failed, the more are checked at once, so that a long run of them takes
-    // few reads.
+    // One match beyond the page shows whether another page follows. The more entries have failed,
+    // the more are checked at once, so that a long run of them takes few reads.
     const wanted = plan.room.items - matches.length + 1 + refuted.size
+    // The id of the instance, by position.
     const nominated = new Map<string, string>()
     const entries = new Map<string, Uint8Array>()
     for (const [position, value] of answer.entries) {
@@ -271,11 +281,7 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
     for (const position of nominated.keys()) refuted.add(position)
     for (const id of copies.leftOut.keys()) unfit.add(id)
     if (copies.isProvisional) provisional = copies
-    return {
-      ...answer,
-      hasMore,
-      entries: [...entries].sort(([a], [b]) => (a < b === reverse ? 1 : -1))
-    }
+    return { ...answer, hasMore, entries: inQueryOrder(entries, reverse) }
   }
 
   /** Adds an entry to the scan. Returns false if it matches, and there is no room for it. */
@@ -330,7 +336,10 @@ async function scanned(source: IndexSource, query: IndexQuery, plan: Plan): Prom
         'a leader has answered with other entries than it was asked for'
       )
     spans = narrowed(spans, { after, until: undefined }, reverse)
-    const wanted = filter === undefined && mistyped === 0 ? plan.firstRead + refuted.size : left
+    // If entries are being skipped, nobody knows how many the page needs, so all that the limit
+    // allows are read.
+    const skipsEntries = filter !== undefined || mistyped > 0
+    const wanted = skipsEntries ? left : plan.firstRead + refuted.size
     found = await source.read(({ id }) => pageQuestion(id, spans, reverse, wanted))
   }
 }

@@ -107,16 +107,28 @@ async function observe(parts: SourceParts, shapes: ShapeChecks, deploy: Deploy, 
     after.versions.flatMap((version) => Object.values(definitionsOf(version)))
   )
   const bytesOf = new FieldReader(fields)
-  const [from, changes, failed] = [new Set<string>(), new Set<string>(), [] as string[]]
+  /** The hashes of the code that the tried instances had. */
+  const from = new Set<string>()
+  const changes = new Set<string>()
+  const failed: string[] = []
   const since = parts.steady()
   let instances = 0
   const ended = (isComplete: boolean) => {
     return { trial: { from: [...from], changes: [...changes], instances }, failed, isComplete }
   }
+  /** @param copy the upgraded state. Without one, all fields count as changed */
+  const noteChanges = (state: EncodedValue, copy: EncodedValue | undefined, former: Shape) => {
+    const was = bytesOf.encoded(state)
+    const is = copy && bytesOf.encoded(copy)
+    for (const [at, field] of fields.entries()) {
+      const isNew = was[at] === undefined && !has(former, field)
+      const expected = isNew ? reader.initial.get(field) : valueIn(was[at])
+      if (is === undefined || !isSameValue(valueIn(is[at]), expected)) changes.add(field)
+    }
+  }
   for await (const { objects } of scan(parts.scanOrdered, name, undefined, true))
-    for (const instance of instancesIn(name, objects).filter(
-      ({ stub }) => stub.hash !== upgrade.hash
-    )) {
+    for (const instance of instancesIn(name, objects)) {
+      if (instance.stub.hash === upgrade.hash) continue
       const allowedMs = instances < LARGE_CLASS.instances ? TRIAL_MS.longest : TRIAL_MS.large
       if (instances + failed.length >= TRIED || parts.steady() - since > allowedMs)
         return ended(false)
@@ -127,15 +139,7 @@ async function observe(parts: SourceParts, shapes: ShapeChecks, deploy: Deploy, 
       }
       instances++
       from.add(instance.stub.hash)
-      const former = await shapes.shapeOf(before, instance.stub)
-      const [was, is] = [bytesOf.encoded(instance.stored.state), copy && bytesOf.encoded(copy)]
-      for (const [at, field] of fields.entries()) {
-        const expected =
-          was[at] === undefined && !has(former, field)
-            ? reader.initial.get(field)
-            : valueIn(was[at])
-        if (is === undefined || !isSameValue(valueIn(is[at]), expected)) changes.add(field)
-      }
+      noteChanges(instance.stored.state, copy, await shapes.shapeOf(before, instance.stub))
     }
   return ended(true)
 }

@@ -320,6 +320,7 @@ export class Indexes {
   /**
    * Asks the latest definition that can answer, and that the query fits. Returns the reason if none
    * can answer yet.
+   * @param skipsBuild an index that the groups are still building is computed from copies instead
    */
   async #readOnce(
     asked: Asked,
@@ -331,8 +332,10 @@ export class Indexes {
     const [record, variants] = await this.#find(asked)
     let obstacle: HalleyError | undefined
     let invalidQuery: unknown
-    for (const variant of variants.filter(({ id }) => id === (onlyId ?? id))) {
-      const [definition, version] = [only ?? variant.definition, asked.version ?? variant.version]
+    for (const variant of variants) {
+      if (onlyId !== undefined && variant.id !== onlyId) continue
+      const definition = only ?? variant.definition
+      const version = asked.version ?? variant.version
       let question: IndexQuestion
       try {
         question = checked(() => questionFor({ ...variant, definition }))
@@ -350,14 +353,15 @@ export class Indexes {
       // An instance that is ahead of this node's catalog shows that the node has missed a deploy.
       if (answer.versions?.some((one) => one.version > latestOf(record).version))
         await this.#catalog.read()
-      const now = this.#catalog.records.get(className) ?? record
-      const reading = { className, record: now, index, reader: version }
+      const freshRecord = this.#catalog.records.get(className) ?? record
+      const reading = { className, record: freshRecord, index, reader: version }
       const fit = await (isBuilt
         ? this.#check(reading, answer.versions, asked.distrustsTrial)
         : this.#copies.correct(reading))
       // `fit` is an obstacle (with `misfit`), a correction (with `entries`), or else the verdict
       // that the stored entries serve.
-      if (!('misfit' in fit || 'entries' in fit || fit.isPresumed)) {
+      const servesAsStored = !('misfit' in fit || 'entries' in fit || fit.isPresumed)
+      if (servesAsStored) {
         this.#copies.forget(reading)
         return { definition, answer, ...fit }
       }
@@ -370,14 +374,17 @@ export class Indexes {
         obstacle ??= blocked(asked, fit)
         continue
       }
+      // Entries that may be outdated are checked before a page returns them (`entriesOf`).
       const isUnsure = 'entries' in fit ? fit.isProvisional : fit.isPresumed
       const found: Found = {
-        ...{ definition, answer, missing: fit.missing },
+        definition,
+        answer,
+        missing: fit.missing,
         ...(isUnsure && { entriesOf: (ids) => this.#copies.entriesOf(reading, ids) })
       }
       if (!('entries' in fit)) return found
-      // The groups are asked again. An instance may have upgraded since the first response, which
-      // would then have its outdated entries.
+      // A partial correction is combined with the stored entries, so the groups are asked again.
+      // The first response has outdated entries for any instance that has upgraded since.
       const stored = fit.isWhole ? answer : await ask()
       if (fit.isWhole || stored.ready === stored.all)
         return { ...found, answer: corrected(fit, question, stored), correction: fit }

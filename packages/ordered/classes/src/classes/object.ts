@@ -45,9 +45,13 @@ export function objectOf<T = AnyClass>(
 
   async function call(method: string, given: readonly unknown[]): Promise<Value> {
     const queue = ofNode.get(key) ?? []
-    const [earlier, farAhead] = [queue.at(-1), queue.at(-PIPELINED)]
+    const earlier = queue.at(-1)
+    // This call is sent only after that one has run, which limits the calls in flight.
+    const oldestInFlight = queue.at(-PIPELINED)
+    // A call that may have to wait copies its arguments, which the program could change meanwhile.
     const args = (earlier === undefined ? given : copyOf(given, 0)) as Value[]
-    const [sent, ran] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    const sent = Promise.withResolvers<void>()
+    const ran = Promise.withResolvers<void>()
     const idempotencyKey =
       earlier === undefined || options.idempotencyKey ? undefined : randomUUID()
     const queued = { idempotencyKey, sent: sent.promise, ran: ran.promise }
@@ -79,10 +83,11 @@ export function objectOf<T = AnyClass>(
     }
     try {
       if (idempotencyKey !== undefined && earlier?.idempotencyKey !== undefined) {
-        await Promise.all([earlier.sent, farAhead?.ran])
+        await Promise.all([earlier.sent, oldestInFlight?.ran])
         try {
           return await send({ after: earlier.idempotencyKey })
         } catch (error) {
+          // If the coordinator has refused `after`, the call waits below, and is sent again.
           if (!isOwn(error, 'PRECONDITION_FAILED')) throw error
         }
       }

@@ -77,6 +77,7 @@ export function fitOf(reader: Shape, index: string, instance: Shape): Fit {
     return misfit === undefined ? { missing: {} } : { misfit }
   }
   const definition = reader.indexes[index] as IndexDefinition
+  // A trial counts only if it has covered as many instances as make a class large.
   const later =
     (reader.trial?.instances ?? 0) < LARGE_CLASS.instances
       ? { ...reader, trial: undefined }

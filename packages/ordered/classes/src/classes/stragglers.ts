@@ -137,14 +137,29 @@ export class Stragglers {
       // The copies that were handed over come last, because the node continues to hand copies over
       // while it lists them.
       if (record.state === 'removed')
-        for (const key of this.#handedOver.values()) {
-          if (this.#catalog.nameOf(key) !== name || !isDue()) continue
-          const error = await this.#tryVisit(name, record, key)
-          if (error === undefined) this.#handedOver.delete(key)
-          obstacle = error ?? obstacle
-        }
+        obstacle = (await this.#deleteHandedOver(name, record, isDue)) ?? obstacle
+      // One instance that fails does not hold up the others. The error makes `#persist` try again.
       if (obstacle !== undefined) throw obstacle
     })
+  }
+
+  /**
+   * Deletes a removed class's instances whose copies this node has handed over. Returns the last
+   * error.
+   */
+  async #deleteHandedOver(
+    name: string,
+    record: ClassRecord,
+    isDue: () => boolean
+  ): Promise<CodedError | undefined> {
+    let obstacle: CodedError | undefined
+    for (const key of this.#handedOver.values()) {
+      if (this.#catalog.nameOf(key) !== name || !isDue()) continue
+      const error = await this.#tryVisit(name, record, key)
+      if (error === undefined) this.#handedOver.delete(key)
+      else obstacle = error
+    }
+    return obstacle
   }
 
   #notice(name: string, key: Key): void {

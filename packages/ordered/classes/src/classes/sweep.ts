@@ -275,6 +275,11 @@ export class Sweeps {
         'NO_REPLICA',
         `no node could list the instances at ${left.slice(0, NAMED).join(', ')}${left.length > NAMED ? ` and ${left.length - NAMED} more` : ''}. Start the nodes that are down, and update the older ones`
       )
+    await this.#deleteUnusedSources(name, record)
+  }
+
+  /** Deletes those of the record's sources that no class needs any longer. */
+  async #deleteUnusedSources(name: string, record: ClassRecord): Promise<void> {
     const hashesInUse = hashesIn(this.#catalog.records.values())
     const isNeeded = async (hash: string): Promise<boolean> =>
       hashesIn((await this.#catalog.read()).records.values()).has(hash)

@@ -52,7 +52,7 @@ export async function tryUpgrade(
     triedIndexes(latestOf(after).indexes),
     keys
   )
-  const isUpgraded = (key: string, version: StoredVersion): boolean => {
+  const wouldUpgrade = (key: string, version: StoredVersion): boolean => {
     const [own, target] = [parseStub(version.code?.source), targetOf(after, key)]
     const isBehind = own !== undefined && own.version < target.version && own.hash !== target.hash
     return isBehind && target.hash === upgrade.hash
@@ -75,14 +75,16 @@ export async function tryUpgrade(
     report.pass(id, changes)
   }
   const until = parts.steady() + PAGE_MS
-  let [cursor, at] = [start || undefined, Number(skip)]
+  let cursor = start || undefined
+  // How many objects of the listing's current page have been tried.
+  let at = Number(skip)
   const isFull = () => report.tried + report.skipped.length >= limit || parts.steady() > until
   for (;;) {
     const { objects, silent, next } = await scannerOf(parts, after)(`${name}/`, cursor, true)
     for (const part of silent) report.silent.add(part)
     for (const { key, versions = [] } of objects.slice(at)) {
       const id = key.slice(name.length + 1)
-      const outdated = versions.filter((version) => isUpgraded(key, version))
+      const outdated = versions.filter((version) => wouldUpgrade(key, version))
       // An index is built from all instances, also from those outside a canary.
       if (outdated.length === 0) for (const { state } of versions) report.index(id, state, state)
       else if (report.tried > 0 && isFull()) return report.page(`${at} ${cursor ?? ''}`)
@@ -90,7 +92,8 @@ export async function tryUpgrade(
       at++
     }
     if (next === undefined) return report.page()
-    ;[cursor, at] = [next, 0]
+    cursor = next
+    at = 0
     if (parts.steady() > until) return report.page(`0 ${cursor}`)
   }
 }

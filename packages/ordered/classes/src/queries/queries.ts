@@ -183,6 +183,8 @@ export class Queries {
     ended.addEventListener('abort', leave)
     if (options.jwt !== undefined) this.#signIn.follow(options.jwt, ended).catch(watcher.fail)
     try {
+      // What the reader has been shown: the last value, and the error since then. An error is shown
+      // beside that value, unless it withdraws the value or ends the watch.
       let last: Success | undefined
       let error: HalleyError | undefined
       while (!ended.aborted) {

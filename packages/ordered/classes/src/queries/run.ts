@@ -1,6 +1,12 @@
 // One run of a query function, in the sandbox of the client's node. The function is suspended while
 // the groups answer its queries and its reads. ordered/aso/src/guest/queries.js is the other side,
-// in the bundle.
+// in the bundle. `ask`, at the end of this file, answers one such query from its index, and prices
+// it.
+//
+// During a deploy, a page or a count from an index may miss instances. It then has the mark
+// `isProvisional`, which the function may pass on, act on, or ignore. To find out whether it has
+// ignored the mark, the function is *replayed*: it runs again with the same answers, but without
+// the marks. A run is deterministic, so any difference is due to the marks.
 
 import type { IndexDefinition, IndexItem, IndexQuery } from '@halley/class-model'
 import { errorOf, HalleyError, methodError } from '@halley/local-client'
@@ -22,6 +28,7 @@ import {
   type CallResult,
   hasSideEffects,
   type Invocation,
+  type Outcome,
   priceOf,
   type ReadCall
 } from '@halley/objects'
@@ -65,9 +72,8 @@ interface Provisional {
   /** The class whose instances may be missing. */
   readonly className: string
   /**
-   * The value that the function would return if no page had the mark `isProvisional`. If that
-   * equals its real value, the caller cannot see that the result is provisional. Undefined if the
-   * function would fail.
+   * The value without the mark; for a function, the value of its replay. If that equals the real
+   * value, the caller cannot see that the result is provisional. Undefined if the replay fails.
    */
   unmarked(): Promise<EncodedValue | undefined>
 }
@@ -125,86 +131,39 @@ export async function runFunction(
   { className, name, payload, caller, hidden }: FunctionCall,
   { version, answer, read, charge, ...code }: Surroundings
 ): Promise<Result> {
-  const [key, { hash }] = [keyOf(className), version]
+  const key = keyOf(className)
+  const { hash } = version
   // A query function has no state of its own, so the state tells it what is withheld.
   const state = encodeValue({ hidden })
   const invocation: Invocation = { ...code, hash, key, event: 'get', caller, payload, state }
-  const failures: HalleyError[] = []
-  const inputs: Input[] = []
-  let reads = 0
-  let outage: HalleyError | undefined
-  const resultOf = async (call: Call): Promise<CallResult> => {
-    const { id } = call
-    const question = questionOf(call, className, version)
-    if (question === undefined) return { id, ok: false, failure: ONLY_QUERIES }
-    const found = await answer(question)
-    if ('error' in found) failures.push(found.error)
-    const result: CallResult =
-      'value' in found
-        ? { id, ok: true, answer: { value: found.value } }
-        : { id, ok: false, failure: found.error }
-    inputs.push({ ...found, result })
-    return result
+  const runWith = async (responder: Responder): Promise<Ended> => {
+    const ended = await runToEnd(run, invocation, responder)
+    charge(priceOf(invocation, ended.outcome, 0).micros / 1_000)
+    return ended
   }
-  const resultOfRead = async (call: ReadCall): Promise<CallResult> => {
-    const found = outage === undefined ? await read(call) : { outage }
-    reads++
-    if ('outage' in found) {
-      outage = found.outage
-      return { id: call.id, ok: false, failure: outage }
-    }
-    inputs.push(found)
-    return found.result
-  }
-  const runWith = async (onCall: typeof resultOf, onRead: typeof resultOfRead) => {
-    let outcome = await run(invocation)
-    const hasAsked = 'chain' in outcome
-    // The sandbox limits the number of calls, so this ends.
-    while ('chain' in outcome)
-      outcome = await run({
-        chain: outcome.chain,
-        results: await Promise.all([
-          ...outcome.calls.map(onCall),
-          ...(outcome.reads ?? []).map(onRead)
-        ]),
-        invocation
-      })
-    charge(priceOf(invocation, outcome, 0).micros / 1_000)
-    return { outcome, hasAsked }
-  }
-  const { outcome, hasAsked } = await runWith(resultOf, resultOfRead)
-  const cause = inputs.find((one) => one.provisional)?.provisional
-  // Runs the function again, with the same answers but without their `isProvisional` marks. A run
-  // is deterministic, so the replay differs only by what the function has made of the marks.
-  const replay = async () => {
+  const recorder = new Recorder(className, { version, answer, read })
+  const { outcome, hasAsked } = await runWith(recorder)
+  const { inputs, failures, reads, outage, provisional } = recorder
+  const replay = async (): Promise<Outcome> => {
     const replayed = ({ id }: Call | ReadCall) => unmarkedInput(inputs, id)
-    return (await runWith(replayed, replayed)).outcome
+    return (await runWith({ onCall: replayed, onRead: replayed })).outcome
   }
 
   if (outage !== undefined) return { error: outage }
   if (!outcome.ok) {
     const error = afterReads(methodError(errorOf(outcome.failure), name), reads)
-    if (error.code === 'ACTIONS_EXCEEDED' && hasAsked && reads === 0) {
-      const advice =
-        'and each query is one. Ask for larger pages, or return "next" and let the client continue'
-      return {
-        error: new HalleyError('ACTIONS_EXCEEDED', `${error.message}, ${advice}`, error.details)
-      }
-    }
+    if (error.code === 'ACTIONS_EXCEEDED' && hasAsked && reads === 0)
+      return { error: withPagingAdvice(error) }
     // A failed query that the function has not caught stays Halley's own error, so that clients
     // retry it.
     const uncaught = failures.find((failure) => isSameError(failure, error))
-    if (uncaught || !cause) return { error: uncaught ?? error }
-    // The function has thrown after a provisional answer. An error such as "no such user" may be
-    // due only to the missing instances, and cannot be marked as provisional. So it is replaced
-    // with INDEX_BUILDING, unless the replay shows that the function has taken the mark into
-    // account.
-    const again = await replay()
-    const isHidden =
-      !again.ok &&
-      (isTemporary(again.failure.code) ||
-        JSON.stringify(again.failure) === JSON.stringify(outcome.failure))
-    return { error: isHidden ? incomplete(`the result of ${name}`, cause.className) : error }
+    if (uncaught) return { error: uncaught }
+    // After a provisional answer, an error such as "no such user" may be due only to the missing
+    // instances, and an error cannot be marked as provisional. So it is replaced with
+    // INDEX_BUILDING, unless the function has taken the mark into account.
+    if (provisional && mayHaveIgnoredMarks(outcome.failure, await replay()))
+      return { error: incomplete(`the result of ${name}`, provisional.className) }
+    return { error }
   }
   if (hasSideEffects(outcome)) {
     const message = `${name} is a query function, so it cannot send, set timers or write; nothing was done. Do that in a method of an instance`
@@ -215,22 +174,128 @@ export async function runFunction(
   const needs = decodeBoxed(encodedNeeds, 'the result', PLAIN_VALUE_BYTES)
   const needed = hidden.filter((one) => Array.isArray(needs) && needs.includes(one))
   if (needed.length > 0) return { needs: needed }
-  // The sandbox reports the clock only for a run that has waited.
-  const isFleeting =
-    !hasAsked ||
-    outcome.hasReadClock === true ||
-    failures.length > 0 ||
-    inputs.some((one) => one.isFleeting)
+  // The sandbox sets `hasReadClock` only if the function has asked something. Any other function
+  // is assumed to have read the clock.
+  const mayHaveReadClock = !hasAsked || outcome.hasReadClock === true
+  const isFleeting = mayHaveReadClock || failures.length > 0 || inputs.some((one) => one.isFleeting)
   const unmarked = async () => {
     const again = await replay()
     if (again.ok) return REPLY.encoded(again.reply ?? NULL)[0] ?? NULL
     // If the sandbox was too busy for the replay, the value counts as the same.
     return isTemporary(again.failure.code) ? value : undefined
   }
-  return { value, usage: outcome.usage, isFleeting, provisional: cause && { ...cause, unmarked } }
+  return {
+    value,
+    usage: outcome.usage,
+    isFleeting,
+    provisional: provisional && { ...provisional, unmarked }
+  }
 }
 
-/** The result of a call in a replay without marks. A call that the first run has not made fails. */
+/** Answers a suspended function: its queries (`onCall`), and its reads of instances (`onRead`). */
+interface Responder {
+  onCall(call: Call): Promise<CallResult>
+  onRead(call: ReadCall): Promise<CallResult>
+}
+
+interface Ended {
+  readonly outcome: Outcome
+  /** The function has made at least one query or read. */
+  readonly hasAsked: boolean
+}
+
+/** Runs the function, and resumes it each time that it is suspended. */
+async function runToEnd(
+  run: QueryParts['run'],
+  invocation: Invocation,
+  responder: Responder
+): Promise<Ended> {
+  let outcome = await run(invocation)
+  const hasAsked = 'chain' in outcome
+  // The sandbox limits the number of calls, so this ends.
+  while ('chain' in outcome) {
+    const { chain, calls, reads = [] } = outcome
+    const results = await Promise.all([
+      ...calls.map((call) => responder.onCall(call)),
+      ...reads.map((call) => responder.onRead(call))
+    ])
+    outcome = await run({ chain, results, invocation })
+  }
+  return { outcome, hasAsked }
+}
+
+type Sources = Pick<Surroundings, 'version' | 'answer' | 'read'>
+
+/** Gives the first run its real answers, and records them for the result and for a replay. */
+class Recorder implements Responder {
+  readonly inputs: Input[] = []
+  /** The errors of the queries that have failed. */
+  readonly failures: HalleyError[] = []
+  reads = 0
+  /** Set once a read has met an outage. Later reads then fail without being sent. */
+  outage: HalleyError | undefined
+  readonly #className: string
+  readonly #sources: Sources
+
+  constructor(className: string, sources: Sources) {
+    this.#className = className
+    this.#sources = sources
+  }
+
+  /** That of the first provisional input, if there is one. */
+  get provisional(): Provisional | undefined {
+    return this.inputs.find((one) => one.provisional)?.provisional
+  }
+
+  async onCall(call: Call): Promise<CallResult> {
+    const { version, answer } = this.#sources
+    const { id } = call
+    const question = questionOf(call, this.#className, version)
+    if (question === undefined) return { id, ok: false, failure: ONLY_QUERIES }
+    const found = await answer(question)
+    if ('error' in found) this.failures.push(found.error)
+    const result: CallResult =
+      'value' in found
+        ? { id, ok: true, answer: { value: found.value } }
+        : { id, ok: false, failure: found.error }
+    this.inputs.push({ ...found, result })
+    return result
+  }
+
+  async onRead(call: ReadCall): Promise<CallResult> {
+    const { read } = this.#sources
+    const found = this.outage === undefined ? await read(call) : { outage: this.outage }
+    this.reads++
+    if ('outage' in found) {
+      this.outage = found.outage
+      return { id: call.id, ok: false, failure: found.outage }
+    }
+    this.inputs.push(found)
+    return found.result
+  }
+}
+
+function withPagingAdvice({ message, details }: HalleyError): HalleyError {
+  const advice =
+    'and each query is one. Ask for larger pages, or return "next" and let the client continue'
+  return new HalleyError('ACTIONS_EXCEEDED', `${message}, ${advice}`, details)
+}
+
+/**
+ * Whether a function that has failed may have ignored the marks: its replay fails in the same way,
+ * or proves nothing because the sandbox was too busy for it.
+ */
+function mayHaveIgnoredMarks(failure: Failure, replayed: Outcome): boolean {
+  if (replayed.ok) return false
+  if (isTemporary(replayed.failure.code)) return true
+  return JSON.stringify(replayed.failure) === JSON.stringify(failure)
+}
+
+/**
+ * The result of a call in a replay. A call without a recorded input fails with ONLY_QUERIES, as a
+ * forbidden call has in the first run. The same failure serves for a call that only the replay
+ * makes, and for a read whose own replay fails, since no client sees a replay's error.
+ */
 async function unmarkedInput(inputs: readonly Input[], id: CallResult['id']): Promise<CallResult> {
   const input = inputs.find(({ result }) => result.id === id)
   if (input !== undefined && input.provisional === undefined) return input.result

@@ -156,8 +156,10 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
       const code = deployed.filter(({ name }) => included.has(name)).map(codeOf)
       const page = given === undefined ? current?.page : stored
       const contents = JSON.stringify([code, page?.hash])
-      if (current && JSON.stringify([current.classes, current.page?.hash]) === contents)
-        return releases === found ? undefined : releases
+      const isUnchanged =
+        current !== undefined && JSON.stringify([current.classes, current.page?.hash]) === contents
+      // No release is added then, and the list is written only if `returnTo` has changed it.
+      if (isUnchanged) return releases === found ? undefined : releases
       const { owner } =
         releases.length === 0 ? newOwner(parts, ownership) : { ...ownedRelease(releases) }
       const number = (releases.at(-1)?.number ?? 0) + 1
@@ -220,8 +222,9 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
       // class still had that canary before its last deploy.
       const hasCanary =
         canary && percent && (release !== current || previousOf(name)?.share === canary.hash)
-      if (view && (hasCanary ? isSameCode(code, codeOf(view)) : stable === versions.at(-1)))
-        return []
+      const runsAlready =
+        view && (hasCanary ? isSameCode(code, codeOf(view)) : stable === versions.at(-1))
+      if (runsAlready) return []
       checkCreator(parts, `the class ${name}`, view && catalog.records.get(name), ownership)
       if (stable === undefined || state === 'removing') {
         const message = `the cluster no longer has the code that ${name} had in release ${release.number}, so nothing was changed; deploy that code again`

@@ -42,6 +42,14 @@ export interface Grounds {
   readonly version: number | undefined
 }
 
+/**
+ * Whether the error of a check means success. A successful join writes, which an emit may not. If
+ * the error names a `method`, it is about that method instead.
+ */
+function meansAdmitted({ code, details }: HalleyError): boolean {
+  return code === 'METHOD_WRITES' && details.method === undefined
+}
+
 export class Access {
   /**
    * What the latest run of `onJoin` has read. rooms.ts sets this during each join and each check.
@@ -87,9 +95,11 @@ export class Access {
    */
   async follow(version: number | undefined, check: () => Promise<unknown>): Promise<boolean> {
     const { sources, sleep, steady } = this.#parts
-    // `admitted`: the reads of the last `onJoin` that has admitted the client. `dueAt`: since when
-    // the current check is due, over all its retries.
-    for (let admitted = this.reads, dueAt: number | undefined; ; await sleep(PAUSE_MS)) {
+    // The reads of the last `onJoin` that has admitted the client.
+    let admitted = this.reads
+    // Since when the current check is due, over all its retries.
+    let dueAt: number | undefined
+    for (; ; await sleep(PAUSE_MS)) {
       const hasReadChanged = await this.untilChanged({ reads: admitted, version })
       if (this.#isOver) return false
       const { target } = this
@@ -109,10 +119,7 @@ export class Access {
         // `onJoin` reads, the retries last for OUTAGE_MS, and then the connection ends.
         const mayRetry = !hasReadChanged && retryOf(error) !== 'no'
         const hasRead = isFollowed || this.reads.length > 0
-        // The check is sent as an emit, a call that may not write. A successful join writes, so
-        // this error means success, unless it names a `method`.
-        if (error.code === 'METHOD_WRITES' && error.details.method === undefined)
-          admitted = this.reads
+        if (meansAdmitted(error)) admitted = this.reads
         else if (mayRetry && (!hasRead || steady() - dueAt < OUTAGE_MS)) continue
         else if (hasRead) {
           this.#leaveAfter(error)
@@ -138,17 +145,17 @@ export class Access {
     const look = () => (this.#isOver || this.target?.version !== version) && resolve(false)
     const unfollow = catalog.follow(look)
     const follow = async (read: SeenRead): Promise<void> => {
-      for (
-        let lostAt: number | undefined;
-        !done.signal.aborted && !this.#isOver;
-        await sleep(PAUSE_MS)
-      ) {
+      // Since when the read has been out of reach. Until it answers again, it is polled instead of
+      // watched.
+      let lostAt: number | undefined
+      for (; !done.signal.aborted && !this.#isOver; await sleep(PAUSE_MS)) {
         if (lostAt === undefined && (await reads.untilChanged(read, this.#reader, done.signal)))
           return resolve(true)
         if (done.signal.aborted || this.#isOver) return
         lostAt ??= steady()
         const response = await reads.read(read, this.#reader.object)
-        if (response.ok || retryOf(response.failure) === 'no') {
+        const isFinal = response.ok || retryOf(response.failure) === 'no'
+        if (isFinal) {
           if (seenRead(read, response).digest !== read.digest) return resolve(true)
           lostAt = undefined
         } else if (steady() - lostAt >= OUTAGE_MS && !done.signal.aborted)

@@ -247,6 +247,7 @@ export class Subscription implements Upstream {
         .take(ANNOUNCED / 4)
         .toArray()
       const values = connections.map(({ key, id, presence }) => ({ key, id, presence }))
+      // The pause begins before the request, so that the round trip counts towards it.
       const pause = sleep(ANNOUNCE_MS)
       if (values.length + leaves.length > 0) {
         const announcement = {
@@ -258,6 +259,7 @@ export class Subscription implements Upstream {
         for (const { id } of leaves) this.#leaves.delete(id)
         const result = await this.#ask({ kind: 'announce', gateway: self, ...announcement })
         if ('code' in result) {
+          // The announcement has failed, so all that is still relevant goes into a later one.
           for (const connection of connections)
             if (connection.state === 'joined') this.#changed.add(connection)
           for (const leave of leaves)

@@ -75,30 +75,32 @@ export function assign(
       openZones.splice(openZones.indexOf(load.zone), 1)
       load.count++
     }
+    /** The candidate that would have used the least of its share after joining the group. */
+    const leastLoaded = (group: Group, candidates: readonly NodeId[]): Load =>
+      candidates
+        .map(loadOf)
+        .filter((load) => fits(group, load))
+        .reduce((a, b) => ((b.count + 1) / b.share < (a.count + 1) / a.share ? b : a))
+    const choosesLeaders = size === 1
+
     for (const { members } of groups) for (const node of members) loadOf(node).count++
     let open = groups.filter(isOpen)
-    for (
-      let rank = 0;
-      open.some(({ list }) => rank < list.length);
-      rank++, open = open.filter(isOpen)
-    )
+    for (let rank = 0; open.some(({ list }) => rank < list.length); rank++) {
       for (const group of open) {
         const load = loads.get(group.list[rank] as NodeId)
-        if (load !== undefined && load.count < SLACK * load.share && fits(group, load))
-          add(group, load)
+        const hasRoom = load !== undefined && load.count < SLACK * load.share
+        if (hasRoom && fits(group, load)) add(group, load)
       }
-    // All nodes of these lists are full, as in a thinly populated part of the overlay.
+      open = open.filter(isOpen)
+    }
+    // A group is still open if all nodes of its list are full, as in a thinly populated part of the
+    // overlay. It takes the least loaded ones.
     for (const group of open)
       while (isOpen(group)) {
-        const leastLoaded = (some: readonly NodeId[]): Load =>
-          some
-            .map(loadOf)
-            .filter((load) => fits(group, load))
-            .reduce((a, b) => ((b.count + 1) / b.share < (a.count + 1) / a.share ? b : a))
-        const best = leastLoaded(group.list)
+        const best = leastLoaded(group, group.list)
         const isOverloaded =
-          size === 1 && mayHaveOutsider(n) && best.count >= MOST_LEADS * best.share
-        add(group, isOverloaded ? leastLoaded(nodes) : best)
+          choosesLeaders && mayHaveOutsider(n) && best.count >= MOST_LEADS * best.share
+        add(group, isOverloaded ? leastLoaded(group, nodes) : best)
       }
   }
 

@@ -253,11 +253,14 @@ export class LocalGroups {
     this.#tickAt = Number.POSITIVE_INFINITY
     for (const [index, place] of this.#places) {
       const dueAt = this.#dueAt[index] ?? 0
-      if (dueAt > now() && !isQuiescentBeat && !(isBeat && this.#awake.has(index))) {
+      // The rare quiescent heartbeat visits every group, and the others only those that are awake.
+      const needsBeat = isQuiescentBeat || (isBeat && this.#awake.has(index))
+      if (dueAt > now() && !needsBeat) {
         this.#tickAt = Math.min(this.#tickAt, dueAt)
         continue
       }
       const group = this.groupOf(index)
+      // A member whose election is due waits in a queue until `#campaigns` admits it.
       const isQueued =
         group !== undefined && group.raft.deadline <= now() && !this.#campaigns.admits(index, now())
       if (isQueued) this.#queued.add(index)
@@ -338,7 +341,9 @@ export class LocalGroups {
       this.#init.send(from, { ...body, group: index, epoch: inEpoch })
     const reportStatus = (): void =>
       answer({ type: 'found', status: statusOf(place) }, place?.epoch ?? 0)
+    const isFromEarlierEpoch = place !== undefined && epoch < place.epoch
     if (message.type === 'found') {
+      // What remains of a member is no longer needed once the group has a leader that serves.
       if (place?.is === 'remains' && epoch >= place.epoch && message.status?.leading?.isServing)
         this.#purge(index, epoch)
       // A node without data of the group reports epoch 0.
@@ -352,7 +357,7 @@ export class LocalGroups {
         group?.reconfiguration?.stray(message.stray.member)
       }
       reportStatus()
-    } else if (epoch < (place?.epoch ?? epoch)) reportStatus()
+    } else if (isFromEarlierEpoch) reportStatus()
     else if (message.type === 'invite')
       this.#invited(message, (member) => answer({ type: 'joined', member }))
     else if (message.type === 'raft')

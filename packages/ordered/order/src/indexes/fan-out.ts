@@ -49,15 +49,14 @@ export function askAllGroups(
     })
   }
 
-  // Asks the leader of the first group about all of `groups`. The answer may lead to further
-  // requests: one for each group that this leader could not answer for (`missed`), and one for the
-  // groups that a count has not finished (`rest`). The first group of `rest` continues after the
+  // Asks the leader of the first group about all of `groups`. The first group continues after the
   // position `resume`.
   const ask = (groups: readonly number[], resume?: string): void => {
     const own =
       question.op === 'watch'
         ? { ...question, stamps: groups.map((group) => stamps[group] ?? 0) }
         : question
+    // A leader holds a request back only if it is a watch that knows the stamps of all its groups.
     const isUrgent = groups.some((group) => !stamps[group])
     urgent += Number(isUrgent)
     const cancel = router.ask(
@@ -66,26 +65,33 @@ export function askAllGroups(
       (outcome) => {
         cancels.delete(cancel)
         urgent -= Number(isUrgent)
-        if (question.op === 'status' && isRefusal(outcome)) {
-          // A refusal is only about the request's first group, so the others are asked one by one.
-          refused.push(groups[0] as number)
-          for (const group of groups.slice(1)) ask([group])
-          return endIfAnswered()
-        }
-        if (!('kind' in outcome) || outcome.kind !== 'indexed') return end(outcome)
-        if (!isWellFormed(outcome, groups, resume)) return end(MALFORMED)
-        results.push(outcome)
-        if (question.op === 'watch')
-          for (const [at, group] of groups.entries()) {
-            hasChanged ||= stamps[group] !== outcome.stamps[at]
-            stamps[group] = outcome.stamps[at] ?? 0
-          }
-        for (const group of outcome.missed) ask([group])
-        if (outcome.rest.length > 0) ask(outcome.rest, outcome.resume)
-        endIfAnswered()
+        take(outcome, groups, resume)
       }
     )
     cancels.add(cancel)
+  }
+
+  // Takes the answer to a request. It may lead to further requests: one for each group that this
+  // leader could not answer for (`missed`), and one for the groups that a count has not finished
+  // (`rest`).
+  const take = (outcome: Outcome, groups: readonly number[], resume: string | undefined): void => {
+    if (question.op === 'status' && isRefusal(outcome)) {
+      // A refusal is only about the request's first group, so the others are asked one by one.
+      refused.push(groups[0] as number)
+      for (const group of groups.slice(1)) ask([group])
+      return endIfAnswered()
+    }
+    if (!('kind' in outcome) || outcome.kind !== 'indexed') return end(outcome)
+    if (!isWellFormed(outcome, groups, resume)) return end(MALFORMED)
+    results.push(outcome)
+    if (question.op === 'watch')
+      for (const [at, group] of groups.entries()) {
+        hasChanged ||= stamps[group] !== outcome.stamps[at]
+        stamps[group] = outcome.stamps[at] ?? 0
+      }
+    for (const group of outcome.missed) ask([group])
+    if (outcome.rest.length > 0) ask(outcome.rest, outcome.resume)
+    endIfAnswered()
   }
 
   const byNode = new Map<NodeId, number[]>()

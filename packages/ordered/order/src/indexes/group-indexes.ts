@@ -340,16 +340,18 @@ export class GroupIndexes {
         if (keys.length > 0) newKeys.push({ ...this.#described(slot), keys })
       }
       const isUpgrade = before !== undefined && before.code?.hash !== after?.code?.hash
-      if (cause === 'import' || was.failure !== undefined || (isUpgrade && cause !== 'call'))
-        continue
+      const isByOwnCode = cause === 'call' || (cause === 'other' && !isUpgrade)
+      const wasHeld = was.failure === undefined
+      if (!isByOwnCode || !wasHeld) continue
       const version = parseStub(after?.code?.source)?.version ?? 0
       const declared = this.#catalog?.indexes.get(slot.head.id)?.declared.get(version)
       // Only the versions of the class that declare the index are bound by it.
       if (declared === undefined) continue
+      const hasListGrown = is.entries.size > 1 && is.bytes > was.bytes
       const reason =
         is.failure ??
         typeFailure(slot, isUpgrade ? NOT_INDEXED : was, is, declared.types) ??
-        (is.entries.size > 1 && is.bytes > was.bytes ? sumFailure(slots, id, after) : undefined)
+        (hasListGrown ? sumFailure(slots, id, after) : undefined)
       if (reason === undefined) continue
       const message = `the index ${declared.name} cannot hold the instance: ${reason}. Nothing was changed`
       return { code: 'INDEX_KEY_INVALID', message, details: { index: declared.name } }
@@ -378,7 +380,8 @@ export class GroupIndexes {
       const id = bareKey(key).slice(className.length + 1)
       if (state === 'building' && textKey(id) > cursor) continue
       const [was, is] = [indexedIn(slot, id, before), indexedIn(slot, id, after)]
-      const own = changes.length
+      // The changes of this index begin here.
+      const start = changes.length
       size ??= sizeOf(changes)
       const totals = difference(changes, slot, slot.totals, id, was, is)
       const [left, joined] = [kindOf(before, was.types), kindOf(after, is.types)]
@@ -389,11 +392,11 @@ export class GroupIndexes {
         ]
         if (hasOtherKinds.includes(true)) this.#touch(slot)
       }
-      if (changes.length === own) continue
-      if (isWithin(sizeOf(changes.slice(own), size), ENTRY_ROOM))
+      if (changes.length === start) continue
+      if (isWithin(sizeOf(changes.slice(start), size), ENTRY_ROOM))
         this.#commit(changes, slot, totals)
-      else changes.splice(own, changes.length, this.#drop(slot))
-      size = sizeOf(changes.slice(own), size)
+      else changes.splice(start, changes.length, this.#drop(slot))
+      size = sizeOf(changes.slice(start), size)
     }
   }
 
@@ -505,11 +508,21 @@ export class GroupIndexes {
     const codes = new Codes(store.view)
     const changes: Change[] = []
     const kinds = new Map<string | undefined, number>()
-    let [{ totals }, { cursor }, { scanned }] = [slot, census, head]
-    let [read, bytes, isLast] = [0, 0, true]
+    let { totals } = slot
+    let { cursor } = census
+    let { scanned } = head
+    let read = 0
+    let bytes = 0
+    // This step is the last, unless a limit ends it while instances are left.
+    let isLast = true
     for (const [key, value] of store.view.scan(instancesAfter(head.className, cursor))) {
-      isLast = read++ < STEP.instances && changes.length < STEP.keys && bytes < STEP.bytes
-      if (!isLast) break
+      const isStepFull =
+        read >= STEP.instances || changes.length >= STEP.keys || bytes >= STEP.bytes
+      if (isStepFull) {
+        isLast = false
+        break
+      }
+      read++
       cursor = key.slice(KEYS.object.length + head.className.length + 1)
       const [id, version] = [keyText(cursor), unlessDamaged(() => readVersion(codes, value))]
       const indexed = version === undefined ? DAMAGED : indexedIn(slot, id, version)

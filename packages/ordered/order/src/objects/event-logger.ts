@@ -78,9 +78,7 @@ export class EventLogger {
     response: ClientResponse | undefined
   ): 'recorded' | 'not-needed' | 'no-room' {
     if (run.identified === undefined || response === undefined || run.isRerun) return 'not-needed'
-    const isRecorded = this.#parts.receipts.record(run.identified, response, run.hasEffect)
-    if (isRecorded === undefined) return 'no-room'
-    return isRecorded ? 'recorded' : 'not-needed'
+    return this.#parts.receipts.record(run.identified, response, run.hasEffect)
   }
 
   #holdWithoutEntry(run: Run, release: () => void): void {

@@ -201,17 +201,16 @@ export class Receipts {
   /**
    * Records the response for the next entry, which has to include `changes`. `find` and `isInTurn`
    * know it from now on.
-   * @returns whether the response needed a record; undefined if it has no room
    */
   record(
     identified: IdentifiedRequest,
     response: ClientResponse,
     hasEffect: boolean
-  ): boolean | undefined {
+  ): 'recorded' | 'not-needed' | 'no-room' {
     const { request, caller, attempt, numbered } = identified
     const isRead = request.op !== 'put' && request.op !== 'delete'
     const needsNone = isRead && (attempt.elapsedMs === 0 || isLargeValue(response))
-    if (!hasEffect && (needsNone || !isFinal(response))) return false
+    if (!hasEffect && (needsNone || !isFinal(response))) return 'not-needed'
     this.#enterGeneration()
     this.#oldest ??= this.#generation
     let answer: Answer = {
@@ -228,12 +227,13 @@ export class Receipts {
     const isForced = hasEffect && request.op === 'delete'
     const session = numbered && this.#sessions.get(numbered.session)
     const outcome = numbered && session?.add(numbered, bytes, caller, this.#room, isForced)
-    if (outcome === 'refused') return undefined
-    if (outcome !== 'added' && !this.#recordReceipt(identified, answer, isForced)) return undefined
+    if (outcome === 'refused') return 'no-room'
+    // A response that no session has taken gets a receipt of its own.
+    if (outcome !== 'added' && !this.#recordReceipt(identified, answer, isForced)) return 'no-room'
     if (outcome === 'outgrown')
       for (const [key, value] of session?.outgrow() ?? []) this.#recorded.set(key, value)
     if (numbered !== undefined) this.#sessions.changed(numbered.session)
-    return true
+    return 'recorded'
   }
 
   #recordReceipt(

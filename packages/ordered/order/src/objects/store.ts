@@ -426,7 +426,9 @@ export class Store {
       const before = elsewhere(key).reduce((sum, bytes) => sum + countOf(bytes), here)
       usage.read(key, before, now() + options.heartbeatMs)
       const used = before + growth + (freed?.get(key) ?? 0)
-      if (used > allowed && !(isOwn && here + used - before <= allowed / groups)) {
+      const usedByGroup = here + used - before
+      const isExempt = isOwn && usedByGroup <= allowed / groups
+      if (used > allowed && !isExempt) {
         counts.add(isAll ? 'storageFull' : 'ownersFull')
         const whose = isAll ? 'ordered objects' : 'the ordered objects of this owner'
         const message = `${whose} would take ${used} bytes at the leader's node; ${allowed} are allowed`

@@ -115,6 +115,8 @@ interface Route {
 
 /** After this silence the leader is looked for again. */
 const SILENCE_MS = 400
+/** A node's report about the group counts as current for this long. */
+const FRESH_MS = 2 * SILENCE_MS
 const FIND_MS = { first: 20, longest: 250 }
 /** How long the leader has to answer itself before a follower is asked to pass queries on. */
 const DETOUR_MS = 300
@@ -257,7 +259,7 @@ export class Router {
       if (leader === from) route.relay = undefined
     } else if (from === route.via && !route.isDirect) route.heardAt = now
     else {
-      const isFresh = route.relay !== undefined && now - route.relay.at < 2 * SILENCE_MS
+      const isFresh = route.relay !== undefined && now - route.relay.at < FRESH_MS
       route.relay = { node: from, since: isFresh ? (route.relay?.since as Millis) : now, at: now }
       if (from === route.via) this.#lose(route)
     }
@@ -274,7 +276,7 @@ export class Router {
     if (term >= route.term && voters.length > 0 && member !== undefined) route.voters = members
     if (member !== undefined) answeredAt.set(member, now)
     for (const [one, at] of answeredAt)
-      if (now - at > 2 * SILENCE_MS || !isVoter(route.voters, one)) answeredAt.delete(one)
+      if (now - at > FRESH_MS || !isVoter(route.voters, one)) answeredAt.delete(one)
     const isReached = (voter: MemberId): boolean =>
       answeredAt.has(voter) ||
       ['current', 'behind'].includes(leading?.states[voters.indexOf(voter)] ?? '')
@@ -366,6 +368,7 @@ export class Router {
     for (const pending of [...route.pending.values()]) {
       const { query, since, sentTo, sentAt, ids } = pending
       const isWatch = isLongPoll(query)
+      // The leader has been heard since the query was sent, so the query or its answer may be lost.
       const isOverdue =
         route.heardAt > sentAt && now - sentAt >= backoffMs(ids.length - 1, RESEND_MS)
       if (now - since >= this.#timeoutMs(query) && !this.#isExtended(pending))
@@ -383,11 +386,11 @@ export class Router {
     if (route.via !== undefined && (silence < SILENCE_MS || isDelayed))
       return this.#checkBy(now + (hasRequests ? FIND_MS.longest : IDLE_MS))
     const { relay } = route
-    if (
-      relay !== undefined &&
-      now - relay.at < 2 * SILENCE_MS &&
-      relay.at - relay.since >= DETOUR_MS
-    ) {
+    // A follower has kept hearing the leader while this node has not, so only the direct path is
+    // broken.
+    const needsDetour =
+      relay !== undefined && now - relay.at < FRESH_MS && relay.at - relay.since >= DETOUR_MS
+    if (needsDetour) {
       route.isDirect = false
       route.relay = undefined
       this.#use(route, relay.node, false)
@@ -408,7 +411,7 @@ export class Router {
   #seekLeader({ group, epoch, members, voters, answeredAt, findMs }: Route): void {
     const { now, send } = this.#init
     const hasAnswered = (voter: MemberId): boolean =>
-      now() - (answeredAt.get(voter) ?? 0) < 2 * SILENCE_MS
+      now() - (answeredAt.get(voter) ?? 0) < FRESH_MS
     const knowsWhomToAsk =
       members.length > 0 && (findMs < FIND_MS.longest || isMajority(voters, hasAnswered))
     if (!knowsWhomToAsk) return this.find(group, { creates: true })
@@ -546,7 +549,7 @@ export class Router {
       route.members.length === 0
         ? 'none of its members answers'
         : `its members are ${route.members.join(', ')}`
-    const isForming = now() - route.formingAt < 2 * SILENCE_MS
+    const isForming = now() - route.formingAt < FRESH_MS
     const why = isForming
       ? 'is new, and is still waiting for a second node that runs this version'
       : `has no leader with a majority that this node can reach; ${members}`

@@ -257,15 +257,15 @@ function viewOf(group: number, poll: Poll, { isTrusted }: StatusPollInit): Group
   const { leading } = best.status
   // Without a leader, the list of members comes from a node that is still in the group. A former
   // member may have a longer log, but has no vote.
-  const { members } = (
-    leading ? best : (reports.find(({ status }) => status.member !== undefined) ?? best)
-  ).status
+  const informant = leading ? best : reports.find(({ status }) => status.member !== undefined)
+  const { members } = (informant ?? best).status
   const survivor = leading ? best : survivorOf(reports, isTrusted)
   const stateOf = (member: string): MemberState => {
     const known = leading && (leading.states[allVoters(members).indexOf(member)] ?? 'silent')
     if (known !== undefined && known !== 'current') return known
     const answer = poll.answers.get(nodeOf(member))
-    return answer === undefined ? 'silent' : answer.status?.member === member ? 'current' : 'lost'
+    if (answer === undefined) return 'silent'
+    return answer.status?.member === member ? 'current' : 'lost'
   }
   const shown = (ids: readonly string[]): GroupMember[] =>
     ids.map((member) => ({ node: nodeOf(member), state: stateOf(member) }))
@@ -274,14 +274,9 @@ function viewOf(group: number, poll: Poll, { isTrusted }: StatusPollInit): Group
       ? reports.find(({ status }) => status.leader !== undefined)?.status.leader
       : best.node
   const hasMajority = isMajority(members, (member) => stateOf(member) === 'current')
-  const state =
-    leader !== undefined
-      ? members.isForming
-        ? 'forming'
-        : 'serving'
-      : hasMajority
-        ? 'electing'
-        : 'lost'
+  const withLeader = members.isForming ? 'forming' : 'serving'
+  const withoutLeader = hasMajority ? 'electing' : 'lost'
+  const state = leader === undefined ? withoutLeader : withLeader
   return {
     group,
     state,

@@ -733,7 +733,8 @@ export class Outbox {
         // SENDS_EXCEEDED is not retried, because a retry would have the same allowance.
         const isLast = failure?.code === 'SENDS_EXCEEDED' || attempts + 1 >= ANSWER_ATTEMPTS
         isOver = failure === undefined || isLast
-        if (part === undefined || entry.isRemoved || (isLast && failure !== undefined))
+        const hasFailedForGood = isLast && failure !== undefined
+        if (part === undefined || entry.isRemoved || hasFailedForGood)
           return isOver ? remove(failure && answerError(failure)) : []
         // A part of a stream is retried only after a transient failure, because a stream cannot
         // wait for a deploy that fixes the handler.

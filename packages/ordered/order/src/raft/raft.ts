@@ -207,8 +207,9 @@ export class Raft {
     if (message.type === 'vote') return this.#vote(from, message)
     // The term of a granted pre-vote is not adopted: it is only the term that the election would
     // have.
-    if (!(message.type === 'voted' && message.ballot === 'pre' && message.isGranted))
-      this.observe(message.term)
+    const isGrantedPreVote =
+      message.type === 'voted' && message.ballot === 'pre' && message.isGranted
+    if (!isGrantedPreVote) this.observe(message.term)
     if (message.type === 'voted') return this.#voted(from, message)
     const isFromLeader = message.type === 'append' || message.type === 'snapshot'
     if (message.term < this.#term) {

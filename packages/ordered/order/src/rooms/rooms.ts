@@ -262,6 +262,8 @@ export class Rooms {
     if (this.isIdle || !this.#isCommitted) return
     for (const gateway of this.#gateways.values()) {
       gateway.silentMs += this.#init.options.heartbeatMs
+      // The connections of a silent gateway are first hidden from their peers. They leave only when
+      // its lease ends.
       if (gateway.silentMs > HIDDEN_MS && gateway.stream !== undefined) {
         this.#endStream(gateway)
         for (const connection of gateway.connections) this.#show(connection, undefined)
@@ -271,6 +273,7 @@ export class Rooms {
         if (!isAway(connection.stored)) this.#leave(connection, 'lost')
       if (gateway.connections.size === 0) this.#gateways.delete(gateway.id)
     }
+    // A connection without a gateway is away, and leaves when its grace period ends.
     for (const connection of this.#gateways.get(NO_GATEWAY)?.connections ?? []) {
       connection.awayMs += this.#init.options.heartbeatMs
       if (connection.awayMs > (connection.stored.graceMs ?? 0)) this.#leave(connection, 'lost')
