@@ -89,7 +89,8 @@ for (const [kind, request] of [
       request.repeat(total)
     )
     await until(() => got.text.match(/done/g)?.length === total)
-    // Node.js reads 64 KiB at a time.
+    // The server pauses the socket when 1,024 requests wait (`PIPELINED` in common/http.ts).
+    // Node.js reads 64 KiB at a time, so the test allows for the requests of two more reads.
     assert.ok(
       mostWaiting <= 1_024 + (2 * 65_536) / request.length,
       `${mostWaiting} requests have waited`
@@ -141,6 +142,7 @@ test('a reader of a topic fetches its backlog a batch at a time, up to where it 
   const got: string[] = []
   try {
     for await (const { entries, hasMore } of topics.read('news', 'all', stop.signal)) {
+      // A batch ends at about 64,000 characters, which are 8 of these messages; 12 leaves a margin.
       assert.ok(entries.length < 12, `a batch of ${entries.length}`)
       got.push(...entries.map(({ id }) => id))
       if (!hasMore) break

@@ -74,13 +74,17 @@ export async function startRelay(options: RelayOptions): Promise<Relay> {
     const k = parsePublicKey(url.slice(1).split('?')[0] as string)
     if (k === undefined) return { status: 400, body: 'the path is a public key in z-base-32' }
     const ip = proxies.senderOf(request)
-    const reached = (method === 'PUT' ? puts : gets).take(ip, steadyMs())
-    const release = reached === undefined ? inFlight.tryTake([holderOf(ip)]) : undefined
-    if (release !== undefined)
-      return (method === 'PUT' ? put : get)(options, k, request).finally(release)
-    if (reached === undefined) counts.full('requests to the pkarr relay')
-    else counts.limited('requests to the pkarr relay', reached, ip)
-    return TOO_OFTEN
+    const reachedLimit = (method === 'PUT' ? puts : gets).take(ip, steadyMs())
+    if (reachedLimit !== undefined) {
+      counts.limited('requests to the pkarr relay', reachedLimit, ip)
+      return TOO_OFTEN
+    }
+    const release = inFlight.tryTake([holderOf(ip)])
+    if (release === undefined) {
+      counts.full('requests to the pkarr relay')
+      return TOO_OFTEN
+    }
+    return (method === 'PUT' ? put : get)(options, k, request).finally(release)
   }
   const respond = (response: ServerResponse, { status, headers, body }: Reply): void => {
     if (status >= 400 && status !== 404)

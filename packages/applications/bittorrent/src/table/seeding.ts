@@ -26,6 +26,7 @@ export function creditSeeding(sessions: Sessions, report: Report, now: number): 
   const torrent = Buffer.from(infoHash).toString('latin1')
   const client = Sessions.nameOf(key, torrent + Buffer.from(peerId).toString('latin1'))
   const last = sessions.read(client)
+  // A client's session is reused here: `to[0]` is the time of its last report, and `at` has flags.
   const lastMs = last?.to[0] ?? 0
   const flags = last?.at ?? 0
   const nowMs = Math.max(now, lastMs + 1)
@@ -34,15 +35,16 @@ export function creditSeeding(sessions: Sessions, report: Report, now: number): 
   // A client that starts to download again can complete again.
   const hadCompleted = (flags & HAS_COMPLETED) !== 0 && (isSeed || event !== 'started')
   const completes = event === 'completed' && isSeed && !hadCompleted
-  const at =
+  const newFlags =
     (isSeed && event !== 'stopped' ? SEEDS : 0) | (hadCompleted || completes ? HAS_COMPLETED : 0)
-  if (at !== 0 || flags !== 0)
-    sessions.write(client, { start: 0, from: [nowMs, 0], to: [nowMs, 0], at })
+  if (newFlags !== 0 || flags !== 0)
+    sessions.write(client, { start: 0, from: [nowMs, 0], to: [nowMs, 0], at: newFlags })
   // Time counts only if the peer has not expired since its last report, because an expired peer was
   // offered to nobody.
   const hasSeeded = wasSeed && isSeed && nowMs - lastMs <= lifetimeMs
   if (!hasSeeded && !completes) return NOTHING
   const name = Sessions.nameOf(key, torrent)
+  // The user's session for the torrent holds [last credited second, completed downloads].
   const credited = sessions.read(name)?.to ?? NOTHING
   // Seconds that the user's other clients have already earned are skipped.
   const secondAt = (ms: number) => Math.max(credited[0], hasSeeded ? Math.floor(ms / 1_000) : 0)

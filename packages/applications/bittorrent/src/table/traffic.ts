@@ -165,6 +165,7 @@ export class Traffic {
     const jointName = HAS_ID_PER_TORRENT.test(id) ? Sessions.nameOf(key, id) : undefined
     const joint = jointName === undefined ? undefined : this.#sessions.read(jointName)
     const ofChannel = this.#sessions.read(channel)
+    // Stands in for a missing last report. It has this report's totals, so nothing is credited.
     const first = { start: 0, to: each((index) => given[index] ?? 0), at: seconds, age: 0 }
     const last = laterOf(joint ?? this.#sessions.read(name), ofChannel) ?? first
     const reported = each((index) => given[index] ?? last.to[index])
@@ -182,10 +183,12 @@ export class Traffic {
       !isBehind &&
       isBelow(ofChannel) &&
       (isStart || ofChannel.age > OVERTAKEN_SECONDS)
+    // The whole session is over: it has long been silent, or was stopped and now starts again.
     const hasEnded = last.age > OVERTAKEN_SECONDS || (isStart && last.at === STOPPED)
     const isRestart = hasRestartedHere || (hasEnded && isBelow(last))
     const start = last.start + (isRestart ? 1 : 0)
-    const at = event === 'stopped' ? STOPPED : isRestart || last.at === STOPPED ? seconds : last.at
+    const beganAt = isRestart || last.at === STOPPED ? seconds : last.at
+    const at = event === 'stopped' ? STOPPED : beganAt
     const from = each((index) => (isRestart ? reported[index] : last.to[index]))
     const to = each((index) => Math.max(from[index], reported[index]))
     this.#sessions.write(channel, { start, from: reported, to: reported, at })
@@ -205,6 +208,7 @@ export class Traffic {
     const id = textOf(peerId)
     if (isZero(increaseOf({ from, to })) || HAS_NO_TWINS.test(id)) return false
     const name = Sessions.nameOf(key, `${id} ${from} ${to}`)
+    // In this table, `at` is no time but a checksum of the info-hash that got the credit.
     const [twin, at] = [this.#twins.read(name), crc32(infoHash)]
     if (twin !== undefined && twin.age <= TWIN_SECONDS) return twin.at !== at
     this.#twins.raise(name, key, { start: 0, from, to, at }, textOf(infoHash))

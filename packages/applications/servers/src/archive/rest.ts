@@ -96,6 +96,7 @@ export class Rest {
     // listed, never created or deleted. So with any method but GET, a path that ends with a slash
     // is a whole repository.
     const isWhole = method !== 'GET' && path.endsWith('/')
+    // `/REPOSITORY/config` counts as the file `config` of the type `config`.
     const [, repository, config, type = config, name = config] =
       (isWhole ? DIRECTORY : REPOSITORY).exec(path) ?? []
     if (this.#isAppendOnly && method === 'DELETE' && type !== 'locks')
@@ -107,6 +108,7 @@ export class Rest {
       return name === undefined
         ? list(response, opened, type)
         : this.#part(response, opened, type, name)
+    // What remains concerns the whole repository.
     allow(response, 'POST', 'DELETE')
     if (method === 'POST' && query !== 'create=true')
       throw new HttpError(400, 'a repository is made with ?create=true')

@@ -72,9 +72,9 @@ export class Rendezvous {
     const [to, port] = [searchParams.get('to'), searchParams.get('port')]
     // Sending to a name, also through a port, needs the right `read`. Listening to it or removing
     // it needs `write`.
-    const isSender =
-      method === 'POST' ||
-      (to === null && (method === 'PUT' || (method === 'DELETE' && port !== null)))
+    const opensPort = method === 'PUT' && to === null
+    const closesPort = method === 'DELETE' && to === null && port !== null
+    const isSender = method === 'POST' || opensPort || closesPort
     const check = () => this.#access.check(headers, isSender ? 'read' : 'write', name)
     check()
     const [, password] = loginOf(this.#access.ownerOf(headers))
@@ -100,23 +100,27 @@ export class Rendezvous {
       )
     const owner = createHash('sha256').update(password).digest('hex')
     const opener = `${address} ${owner}`
-    if (to === null && method === 'PUT') {
+    if (opensPort) {
       const own = { address: socket.localAddress!, port: Number(port) === 0 ? 0 : portOf(port!) }
       const closing = new AbortController()
       const opened = await this.#ports.open(name, opener, own, closing)
       this.#access.abortUnless(check, closing)
       return void response.end(`${opened}\n`)
     }
-    if (to === null) {
-      if (port === null) {
-        if (!(await this.#triggers.remove(name, password)))
-          throw new HttpError(404, 'there is no such name that can be removed')
-        this.#ports.close(name)
-      } else if (!this.#ports.close(name, { opener, port: portOf(port) }))
+    if (closesPort) {
+      if (!this.#ports.close(name, { opener, port: portOf(port) }))
         throw new HttpError(404, 'there is no such port of yours')
       return void response.end('removed\n')
     }
+    if (to === null) {
+      // A DELETE without parameters removes the name itself.
+      if (!(await this.#triggers.remove(name, password)))
+        throw new HttpError(404, 'there is no such name that can be removed')
+      this.#ports.close(name)
+      return void response.end('removed\n')
+    }
 
+    // What remains has `?to=`: it starts or stops the forwarding to a program.
     const [, protocol, number = '', path = '/'] = /^(udp|http):(\d+)(\/[!-~]*)?$/.exec(to) ?? []
     if (protocol === undefined) throw new HttpError(400, 'to=udp:PORT, or to=http:PORT/PATH')
     const program = { address, port: portOf(number) }
@@ -133,6 +137,8 @@ export class Rendezvous {
     const ended = new AbortController()
     const signal = AbortSignal.any([ended.signal, this.#stopping])
     const packets = await this.#triggers.listen(name, password, signal)
+    // The new forwarding replaces an earlier one. That is looked up again, because another request
+    // may have replaced `present` during the wait.
     this.#targets.get(key)?.ended.abort()
     this.#targets.set(key, { ended, owner })
     ended.signal.addEventListener('abort', () => this.#targets.delete(key))

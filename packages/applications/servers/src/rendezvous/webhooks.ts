@@ -3,8 +3,8 @@
 // that confirms the delivery.
 //
 // A name is an object that forwards packets to all that poll it. `Triggers` sends to names: the
-// result is the number of listeners, `full` if one has no room, or `removed`. The `Inbox` is this
-// machine's own name, at which the receipts arrive with the id of their packet.
+// result is the number of listeners, or `full` if one has no room. The `Inbox` is this machine's
+// own name, at which the receipts arrive with the id of their packet.
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { request as ask, type IncomingMessage } from 'node:http'
@@ -33,6 +33,10 @@ const ANSWER_MS = 10_000
 const RECEIPTS_MS = 15_000
 /** The longest pause before a packet is offered again to a listener that had no room. */
 const PAUSE_MS = 100
+/** Within this time each listener has polled again: one long poll, and a second for its way. */
+const NEXT_POLL_MS = WAIT_MS + 1_000
+/** The pause before a packet is sent again to a name that seems to have lost its listeners. */
+const NO_LISTENER_PAUSE_MS = 500
 /**
  * Packets that found a listener without room are retried in this many queues for each name, one
  * packet at a time in each. Retrying a whole burst at once would leave the name's object no time
@@ -69,6 +73,8 @@ export class Webhooks {
     })
     try {
       const sent = await this.#reach(name, packet, late)
+      // This means `full`. Only a sender that names a time (`since`), as a UDP port does, can get
+      // `removed`. For a webhook, a removed name is one without listeners.
       if (typeof sent !== 'number') throw new HttpError(503, 'a listener does not keep up')
       if (sent === 0) throw new HttpError(404, 'nobody listens to this name')
       while (receipts.length < sent && !late.aborted)
@@ -94,8 +100,12 @@ export class Webhooks {
         () => '',
         (error: Error) => error.message || 'the program cannot be reached'
       )
-    if (type === undefined || from === undefined || id === undefined)
-      return failure === '' ? undefined : console.error(failure)
+    // Datagrams pass through here too. They have no content type, and get no receipt.
+    const wantsReceipt = type !== undefined && from !== undefined && id !== undefined
+    if (!wantsReceipt) {
+      if (failure !== '') console.error(failure)
+      return
+    }
     const receipt = { data: new TextEncoder().encode(failure), type: 'text/plain', id }
     await this.#offer(from, receipt, AbortSignal.timeout(RECEIPTS_MS))
   }
@@ -106,10 +116,10 @@ export class Webhooks {
    * node is slow, another one answers, and finds none until they poll again.
    */
   async #reach(name: string, packet: Packet, late: AbortSignal): Promise<Sent> {
-    const polled = AbortSignal.timeout(WAIT_MS + 1_000)
+    const timeUp = AbortSignal.timeout(NEXT_POLL_MS)
     let sent = await this.#offer(name, packet, late)
-    while (sent === 0 && this.#heard.has(name) && !polled.aborted) {
-      await delay(5 * PAUSE_MS)
+    while (sent === 0 && this.#heard.has(name) && !timeUp.aborted) {
+      await delay(NO_LISTENER_PAUSE_MS)
       sent = await this.#offer(name, packet, late)
     }
     if (sent !== 0) this.#heard.set(name, true)
@@ -134,7 +144,10 @@ export class Webhooks {
     const key = `${name} ${this.#queued++ % QUEUES}`
     const turn = (this.#queues.get(key) ?? Promise.resolve()).then(insist, insist)
     this.#queues.set(key, turn)
-    return turn.finally(() => this.#queues.get(key) === turn && this.#queues.delete(key))
+    return turn.finally(() => {
+      const isLastInQueue = this.#queues.get(key) === turn
+      if (isLastInQueue) this.#queues.delete(key)
+    })
   }
 }
 
@@ -142,12 +155,8 @@ export class Webhooks {
 export async function packetOf(request: IncomingMessage, name: string): Promise<Packet> {
   const hops = Number(request.headers[HOPS_HEADER] ?? 0) + 1
   if (!(hops <= HOPS)) throw new HttpError(508, 'these names lead to each other')
-  // Basic authentication may hold the password of a user or of a name, even where none is needed.
-  const isPassed = (header: string, value: string) =>
-    !OWN_HEADERS.test(header) && !(/^authorization$/i.test(header) && /^basic\b/i.test(value))
   const headers = [
-    // Names and values alternate, and each is kept or dropped with its pair.
-    ...request.rawHeaders.filter((_, at, all) => isPassed(all[at - (at % 2)]!, all[at | 1]!)),
+    ...passedHeaders(request.rawHeaders),
     ...['x-forwarded-for', unmapped(clientOf(request))],
     ...['x-forwarded-proto', protocolOf(request)],
     ...['x-forwarded-host', hostOf(request)],
@@ -159,6 +168,19 @@ export async function packetOf(request: IncomingMessage, name: string): Promise<
   const data = new Uint8Array(await buffer(bodyOf(request, LARGEST)))
   const type = request.headers['content-type'] ?? 'application/octet-stream'
   return { data, type, hops, headers, query }
+}
+
+/** The headers that go on to the listeners. In both lists, names and values alternate. */
+function passedHeaders(rawHeaders: readonly string[]): string[] {
+  const passed: string[] = []
+  for (let at = 0; at < rawHeaders.length; at += 2) {
+    const header = rawHeaders[at]!
+    const value = rawHeaders[at + 1]!
+    // Basic authentication may hold the password of a user or of a name, even where none is needed.
+    const isLogin = /^authorization$/i.test(header) && /^basic\b/i.test(value)
+    if (!OWN_HEADERS.test(header) && !isLogin) passed.push(header, value)
+  }
+  return passed
 }
 
 /** Posts a packet to an HTTP server. @throws Error unless that answers with success */
@@ -178,8 +200,9 @@ export async function post(
   })
   for (let at = 0; at < headers.length; at += 2) asking.appendHeader(headers[at]!, headers[at + 1]!)
   asking.setHeader('content-type', type ?? 'application/octet-stream').setHeader(HOPS_HEADER, hops)
-  // Node.js garbles a Content-Disposition if it knows the length before that, as it would from
-  // `end(data)`.
+  // Node.js garbles a Content-Disposition that is not ASCII if it knows the body's length when it
+  // writes that header. So Content-Length is the last header, and the body goes through `write`:
+  // `end(data)` would reveal the length before any header is written.
   asking.setHeader('content-length', data.length).write(data)
   // The original error would reveal the listener's address to the sender, who is a stranger.
   const [answer] = (await once(asking.end(), 'response').catch(({ code }) => {

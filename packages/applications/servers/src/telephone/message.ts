@@ -159,13 +159,13 @@ export function readMessage(
     .split(/\r?\n/)
   const [, code, reason = ''] = RESPONSE.exec(start) ?? []
   const [, method = '', uri = '', version] = REQUEST.exec(start) ?? []
-  if (end === null || (code === undefined && method === ''))
-    throw new Error('this is no message of SIP')
+  const isRequest = code === undefined
+  if (end === null || (isRequest && method === '')) throw new Error('this is no message of SIP')
   if (lines.length > MAX_HEADERS) throw new Error('there are too many headers')
 
+  // What is malformed, as the status and the reason of an error response. The first one counts.
   const faults: [number, string][] = []
-  if (code === undefined && version?.toUpperCase() !== 'SIP/2.0')
-    faults.push([505, 'Version Not Supported'])
+  if (isRequest && version?.toUpperCase() !== 'SIP/2.0') faults.push([505, 'Version Not Supported'])
   const headers = lines.flatMap((line) => {
     const [, name = '', text = ''] = HEADER.exec(line) ?? []
     const value = trimmed(text)
@@ -179,8 +179,9 @@ export function readMessage(
   for (const name of SINGLE)
     if (byName.get(name.toLowerCase())?.[1] !== undefined) faults.push([400, `Repeated ${name}`])
   for (const name of NEEDED) if (!first(name)) faults.push([400, `Missing ${name}`])
-  const [, counted = ''] = /^\d{1,10}[ \t]+(\S+)$/.exec(first('CSeq') ?? '') ?? []
-  if (counted === '' || (code === undefined && counted !== method)) faults.push([400, 'Bad CSeq'])
+  // `CSeq: 42 INVITE`. A request repeats its method there, and a response has that of its request.
+  const [, cseqMethod = ''] = /^\d{1,10}[ \t]+(\S+)$/.exec(first('CSeq') ?? '') ?? []
+  if (cseqMethod === '' || (isRequest && cseqMethod !== method)) faults.push([400, 'Bad CSeq'])
 
   const bodyStart = end.index + end[0].length
   const size = first('Content-Length') ?? (isDatagram ? `${bytes.length - bodyStart}` : '0')
@@ -189,10 +190,12 @@ export function readMessage(
     faults.push([400, 'Bad Content-Length'])
   else if (length > LARGEST) faults.push([513, 'Message Too Large'])
   else if (length > bytes.length) return undefined
-  if (faults.length > 0 && (code !== undefined || !first('Via'))) throw new Error(faults[0]![1])
+  // Only a request can get an error response, and only its Via says where to send that.
+  if (faults.length > 0 && !(isRequest && first('Via'))) throw new Error(faults[0]![1])
 
-  const what =
-    code === undefined ? { method, uri } : { method: counted, status: Number(code), uri: reason }
+  const what = isRequest
+    ? { method, uri }
+    : { method: cseqMethod, status: Number(code), uri: reason }
   const message = new Message(what, headers, bytes.subarray(bodyStart, length))
   message.fault = faults[0]
   return { message, length }

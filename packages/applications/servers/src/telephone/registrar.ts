@@ -42,6 +42,7 @@ export async function register(
     }
     if (!readUri(uri)?.host || uri.length > MAX_ADDRESS) throw new SipError(400, 'Bad Contact')
     const seconds = /^\d+$/.exec(parameters.get('expires') ?? lease)?.[0] ?? DEFAULT_LEASE
+    // A phone that names itself (RFC 5626) replaces its earlier contact even from a new address.
     const instance = /^<urn:.{1,100}>$/.exec(parameters.get('+sip.instance') ?? '')?.[0]
     contacts[instance ?? uri] = {
       uri,
@@ -52,9 +53,15 @@ export async function register(
       until: Math.min(Number(seconds), LONGEST_LEASE) * 1_000
     }
   }
+  // A request without a Contact only asks which phones are registered.
   const present = values.length === 0 ? user?.contacts : await users.change(name, { contacts })
+  return responseHeaders(present ?? {})
+}
+
+/** Lists the phones that are registered, each with the seconds that it has left. */
+function responseHeaders(contacts: User['contacts']): Header[] {
   const headers: Header[] = [['Date', new Date().toUTCString()]]
-  for (const [key, { uri, until }] of Object.entries(present ?? {})) {
+  for (const [key, { uri, until }] of Object.entries(contacts)) {
     const left = Math.ceil((until - Date.now()) / 1_000)
     const instance = key === uri ? '' : `;+sip.instance="${key}"`
     if (left > 0) headers.push(['Contact', `<${uri}>;expires=${left}${instance}`])

@@ -201,6 +201,8 @@ export class Sockets {
       rest = rest.length === 0 ? bytes : Buffer.concat([rest, bytes])
       try {
         for (;;) {
+          // Two line ends are a phone's ping, and one is the answer (RFC 5626). All line ends
+          // between messages are then skipped.
           if (rest.subarray(0, 4).equals(EMPTY_LINES)) write(socket, '\r\n')
           while (rest[0] === 0x0d || rest[0] === 0x0a) rest = rest.subarray(1)
           const read = readMessage(rest, false)

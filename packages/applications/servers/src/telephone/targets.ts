@@ -60,16 +60,15 @@ export class Targets {
     }
 
     const [route] = request.all('Route')
+    // Without a further route, a new call is for a user of this proxy, whatever host it names.
     if (route === undefined && (!request.isInCall || this.#flows.isOwn(uri)))
       return this.#phonesOf(uri.user, request)
     // Do not act as an open relay: forward only along a route that this proxy has signed, or from
     // or to a registered phone.
     const nextUri = route === undefined ? uri : readUri(uriOf(route))
-    if (
-      nextUri === undefined ||
-      !(signedRoutes.length > 0 || (await this.#isKnown(request, from, uri)))
-    )
-      throw new SipError(403, 'Forbidden')
+    if (nextUri === undefined) throw new SipError(403, 'Forbidden')
+    const mayRelay = signedRoutes.length > 0 || (await this.#isKnown(request, from, uri))
+    if (!mayRelay) throw new SipError(403, 'Forbidden')
     const nextHop = await partyAt(nextUri)
     if (nextHop === undefined) throw new SipError(480, 'Temporarily Unavailable')
     // The request's host name may resolve to this proxy.

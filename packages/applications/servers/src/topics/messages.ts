@@ -101,6 +101,7 @@ export class Parameters {
     if (typeof topic !== 'string' || !NAME.test(topic))
       throw new NtfyError(400, 40009, 'topic invalid')
     if (typeof (message ?? '') !== 'string') throw invalid('the message is no text')
+    // Each further field becomes the header of that name, so that both forms are read alike.
     const headers = { ...request.headers }
     for (const [name, value] of Object.entries(others)) {
       // Some languages write what is absent as null or as zero.
@@ -265,9 +266,11 @@ function atClock(text: string, now: number): number | undefined {
   const isPast = time.getTime() <= now
   const weekday = DAYS.indexOf(day ?? '')
   if (day === 'tomorrow') time.setDate(time.getDate() + 1)
-  else if (weekday >= 0)
-    time.setDate(time.getDate() + ((weekday - time.getDay() + 7) % 7 || (isPast ? 7 : 0)))
-  else if (day !== undefined && day !== 'today') return undefined
+  else if (weekday >= 0) {
+    const daysAhead = (weekday - time.getDay() + 7) % 7
+    // Today's weekday with a time that has passed means next week.
+    time.setDate(time.getDate() + (daysAhead === 0 && isPast ? 7 : daysAhead))
+  } else if (day !== undefined && day !== 'today') return undefined
   else if (isPast && hours !== undefined) time.setDate(time.getDate() + 1)
   return time.getTime()
 }

@@ -174,10 +174,13 @@ export class Ntfy {
     const topics = [...new Set(names.split(','))]
     const isOne = topics.length === 1
     if (path !== '/' && names === '') throw notFound()
+    // A GET can publish too, as in `GET /TOPIC/publish`.
+    const isRead = method === 'GET' && !PUBLISH.test(action ?? '')
     if (ENDPOINT.test(path) && parameters.isPush) check('push', names)
-    else if (path !== '/')
-      check(method === 'GET' && !PUBLISH.test(action ?? '') ? 'read' : 'write', ...topics)
-    if (isOne && action !== undefined && method === (clear === undefined ? 'DELETE' : 'PUT')) {
+    else if (path !== '/') check(isRead ? 'read' : 'write', ...topics)
+    // `DELETE /TOPIC/NAME` or `PUT /TOPIC/NAME/clear`. Here `action` is the name of a message.
+    const endsMessage = action !== undefined && method === (clear === undefined ? 'DELETE' : 'PUT')
+    if (isOne && endsMessage) {
       const event = clear === undefined ? 'message_delete' : 'message_clear'
       return this.#store(response, names, { event, sequence_id: action })
     }
@@ -186,6 +189,7 @@ export class Ntfy {
       return this.#publish(response, names, parameters, body, action)
     }
     if (method !== 'GET' || clear !== undefined) throw notFound()
+    // A UnifiedPush sender asks this way whether the URL is an endpoint.
     if (action === undefined && isOne && parameters.isPush)
       return send(response, { unifiedpush: { version: 1 } })
     if (action === undefined) {
@@ -194,6 +198,8 @@ export class Ntfy {
     }
     if (isOne && PUBLISH.test(action)) return this.#publish(response, names, parameters, '')
     if (action === 'auth') return send(response, { success: true })
+
+    // What remains is a subscription, and `action` names its format.
     if (topics.length > MAX_TOPICS)
       throw new NtfyError(400, 40009, `at most ${MAX_TOPICS} topics at once`)
     const gone = new AbortController()
@@ -327,6 +333,7 @@ export class Ntfy {
       reader.missed = [...(value?.entries ?? [])]
       reader.hasMore = value?.hasMore ?? false
     }
+    // Where a browser resumes: the latest id of each topic, or the present time if there is none.
     const position = () =>
       readers.flatMap(({ latest }) => latest || []).join(',') || idAt(Date.now())
     const sendEntry = async (topic: string, entry: Entry, isMissed = false) => {
@@ -339,6 +346,13 @@ export class Ntfy {
     const deliver = async (reader: Reader, entry: Entry, isMissed = false) => {
       reader.latest = entry.id
       await sendEntry(reader.topic, entry, isMissed)
+    }
+    const sendScheduled = async (topic: string) => {
+      let batch = await this.#topics.later(topic)
+      while (batch.length > 0) {
+        for (const entry of batch) await sendEntry(topic, entry)
+        batch = await this.#topics.later(topic, batch.at(-1)?.id)
+      }
     }
     const sendNotice = (event: 'open' | 'keepalive') => {
       const now = Date.now()
@@ -363,6 +377,7 @@ export class Ntfy {
       await Promise.all(readers.map(fetchMissed))
       // The subscriber gets everything that is published after this event.
       if (!parameters.isYes(...POLL)) await sendNotice('open')
+      // The missed messages of all topics are merged, so that they arrive in the order of time.
       const oldest = Date.now() - KEPT_MS
       for (let reader = withOldest(readers); reader !== undefined; reader = withOldest(readers)) {
         const entry = reader.missed.shift() as Entry
@@ -370,12 +385,9 @@ export class Ntfy {
         if (reader.missed.length === 0 && reader.hasMore) await fetchMissed(reader)
       }
       if (parameters.isYes('x-scheduled', 'scheduled', 'sched'))
-        for (const topic of topics) {
-          let batch = await this.#topics.later(topic)
-          for (; batch.length > 0; batch = await this.#topics.later(topic, batch.at(-1)?.id))
-            for (const entry of batch) await sendEntry(topic, entry)
-        }
+        for (const topic of topics) await sendScheduled(topic)
       if (parameters.isYes(...POLL)) return
+      // From here on, each topic sends its new messages as they come.
       await Promise.all(
         readers.map(async (reader) => {
           for await (const { entries } of reader.news)

@@ -204,7 +204,9 @@ export class WebCache {
       return stale?.send(client.req, client, 'hit; fwd=stale')
     }
     const { head, body } = answer
-    if (/^50[0234]$/.test(`${head.status}`) && servesStale()) {
+    // 500, 502, 503 and 504 are the errors for which a stale copy may stand in (RFC 5861).
+    const isSiteError = /^50[0234]$/.test(`${head.status}`)
+    if (isSiteError && servesStale()) {
       body.destroy()
       return client && stale?.send(client.req, client, `hit; fwd=stale; fwd-status=${head.status}`)
     }
@@ -223,6 +225,8 @@ export class WebCache {
       if (client) copy.send(client.req, client, 'fwd=stale; fwd-status=304', cookies)
       return kept
     }
+    // The proxy's own request asks for the whole page. A client's request that is passed on
+    // verbatim may get less: a range (206), a 304, or only the head.
     const isWhole =
       !isVerbatim || (client?.req.method === 'GET' && head.status !== 206 && head.status !== 304)
     // A range, a 304 or the response to a HEAD is judged as the whole page would be.
@@ -230,11 +234,13 @@ export class WebCache {
       lengthOf(answer) <= LARGEST &&
       (isWhole ? policy : new Policy({ ...head, status: 200 })).isStorable(request)
     if (!mayKeep) this.#uncacheable.set(withoutQuery(path), true)
+    // An error of the site does not show that the page has changed, so the copy stays then.
     if (!mayKeep && head.status < 500) this.#drop(path, stale)
     if (client) relayHead(answer, client, mayKeep ? 'fwd=miss' : 'fwd=bypass')
     const bytes = mayKeep && isWhole ? await this.#collect(answer, client) : undefined
     const kept = bytes && this.#keep(path, copyOf(bytes), since)
     onKnown()
+    // `#collect` has passed on what it has read. Without `bytes`, the rest is still in `body`.
     if (bytes) client?.end()
     else if (client) relayBody(body, client)
     else body.destroy()
