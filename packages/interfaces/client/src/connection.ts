@@ -314,22 +314,23 @@ export class Connection implements Transport {
         request.mayAppear = true
       if (isOverloaded) request.onBusy?.(error)
       this.#retry(request, error, retryAfterMs(error))
-    } else if (isAboutCaller(error) || (code === 'PRECONDITION_FAILED' && !hasId)) {
+      return
+    }
+    if (isAboutCaller(error) || (code === 'PRECONDITION_FAILED' && !hasId)) {
       // Neither error shows that an earlier attempt has failed too. A node refuses a caller without
       // looking for earlier attempts. And without an id, it may be the request's own earlier
       // attempt that has made the condition false.
       request.done(request.mayHaveRun ? lastError(request, error) : reply)
-    } else {
-      // Only the object's own answer to a request with an id settles what earlier attempts did.
-      // Without an id, a node judges each attempt by itself.
-      const isUnsettled =
-        (request.mayHaveRun || request.mayAppear) &&
-        !(hasId && isVerdict(reply)) &&
-        code !== 'NOT_FOUND'
-      request.done(
-        (isUnsettled || isUndecided) && mayAct(request.http, request) ? inDoubt(error) : reply
-      )
+      return
     }
+    // Only the object's own answer to a request with an id settles what earlier attempts did.
+    // Without an id, a node judges each attempt by itself.
+    const isUnsettled =
+      (request.mayHaveRun || request.mayAppear) &&
+      !(hasId && isVerdict(reply)) &&
+      code !== 'NOT_FOUND'
+    const isInDoubt = (isUnsettled || isUndecided) && mayAct(request.http, request)
+    request.done(isInDoubt ? inDoubt(error) : reply)
   }
 
   /** Queues the request again, after a backoff of at least `minMs`. Fails it if no time is left. */

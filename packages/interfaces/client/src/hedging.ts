@@ -254,6 +254,7 @@ class Call {
     const { connections } = this.#nodes
     const { idempotencyKey, onPart, turn } = this.#terms
     this.#startMs ??= steadyMs()
+    // At least 1, because 0 marks a first attempt.
     const sinceMs = Math.floor(steadyMs() - this.#startMs) + 1
     const elapsedMs = this.#isInDoubt ? sinceMs : 0
     // `leads`: the next call may follow this attempt. It may not follow a retry or a hedge of the
@@ -265,7 +266,8 @@ class Call {
     // nothing, the node then keeps no receipt (its record of the answer), and a pipelined call
     // needs the receipt of its predecessor. So an attempt that others will follow is not marked as
     // the first.
-    const isFirst = elapsedMs === 0 && !(leads && (turn.waits || turn.next !== undefined))
+    const willBeFollowed = leads && (turn.waits || turn.next !== undefined)
+    const isFirst = elapsedMs === 0 && !willBeFollowed
     const elapsed = (isFirst || elapsedMs > 0) && { 'halley-elapsed': String(elapsedMs) }
     const id = idempotencyKey && { 'idempotency-key': idempotencyKey, ...elapsed }
     const http = { ...this.#http, headers: { ...this.#http.headers, ...id, ...after } }

@@ -16,26 +16,32 @@ export function applyPatch(json: unknown, patch: unknown): void {
   for (const operation of patch) {
     const { op, path, from, value } = operation ?? {}
     check(typeof path === 'string' && path.startsWith('/'))
-    check(
-      op === 'remove' ||
-        (op === 'move' ? from === path : ['add', 'replace'].includes(op) && value !== undefined)
-    )
+    if (op === 'move') check(from === path)
+    else if (op !== 'remove') check((op === 'add' || op === 'replace') && value !== undefined)
+    // The path is a JSON Pointer (RFC 6901). It begins with a slash, so its first name is empty.
     const names = path.split('/').map((name) => name.replaceAll('~1', '/').replaceAll('~0', '~'))
     const name = names.pop() as string
     const parent = names.slice(1).reduce(own, json)
     check(isParent(parent) && name !== '__proto__')
+    // All operations but `add` need an existing property, which `own` checks.
     const before = op === 'add' ? undefined : own(parent, name)
-    if (Array.isArray(parent)) {
-      check(op !== 'move' && /^(0|[1-9]\d*)$/.test(name) && Number(name) <= parent.length)
-      parent.splice(Number(name), op === 'add' ? 0 : 1, ...(op === 'remove' ? [] : [value]))
-    } else {
-      if (op === 'move' || op === 'remove') delete parent[name]
-      // An assignment would fail for a name such as `toString` in a program that has frozen its
-      // prototypes.
-      if (op !== 'remove')
-        Object.defineProperty(parent, name, { ...ORDINARY, value: op === 'move' ? before : value })
-    }
+    if (Array.isArray(parent)) changeArray(parent, op, name, value)
+    else changeObject(parent, op, name, op === 'move' ? before : value)
   }
+}
+
+function changeArray(array: unknown[], op: string, name: string, value: unknown): void {
+  const index = Number(name)
+  check(op !== 'move' && /^(0|[1-9]\d*)$/.test(name) && index <= array.length)
+  if (op === 'remove') array.splice(index, 1)
+  else array.splice(index, op === 'add' ? 0 : 1, value)
+}
+
+function changeObject(object: Parent, op: string, name: string, value: unknown): void {
+  if (op === 'move' || op === 'remove') delete object[name]
+  // An assignment would fail for a name such as `toString` in a program that has frozen its
+  // prototypes.
+  if (op !== 'remove') Object.defineProperty(object, name, { ...ORDINARY, value })
 }
 
 const ORDINARY = { writable: true, enumerable: true, configurable: true }

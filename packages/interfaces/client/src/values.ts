@@ -54,6 +54,7 @@ export function presenceToJson(presence: unknown): unknown {
  * JSON lacks, count a few bytes too many.
  */
 function cborBytes(value: unknown): number {
+  // The bytes that CBOR takes for a type with a length or an integer (RFC 8949, section 3).
   const head = (count: number) =>
     count < 24 ? 1 : count < 256 ? 2 : count < 2 ** 16 ? 3 : count < 2 ** 32 ? 5 : 9
   const sum = (parts: readonly unknown[]) =>

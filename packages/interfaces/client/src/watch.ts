@@ -237,16 +237,17 @@ export class Watch<State extends { readonly error?: HalleyError }> {
     const continuesElsewhere = cause === 'connection' || cause === 'leader'
     const mayRenew = this.#client.jwts?.isRenewable && recovery === 'login'
     const isRetryable = mayRenew || recovery === 'now' || recovery === 'later'
-    if (mayRenew && code === 'JWT_EXPIRED' && this.#refusals === 0) this.#refusals++
-    else if (!continuesElsewhere) {
-      // At the start, the error is thrown, so that a program with a mistake fails.
-      const isEstablished = this.#hasBegun || this.#isInterrupted
-      if (code !== 'JWT_UNAVAILABLE' && !(isEstablished && isRetryable)) throw error
-      if (code === 'JWT_INVALID') this.#refusals++
-      this.#show(error)
-      return error
+    if (mayRenew && code === 'JWT_EXPIRED' && this.#refusals === 0) {
+      this.#refusals++
+      return undefined
     }
-    return undefined
+    if (continuesElsewhere) return undefined
+    // At the start, the error is thrown, so that a program with a mistake fails.
+    const isEstablished = this.#hasBegun || this.#isInterrupted
+    if (code !== 'JWT_UNAVAILABLE' && !(isEstablished && isRetryable)) throw error
+    if (code === 'JWT_INVALID') this.#refusals++
+    this.#show(error)
+    return error
   }
 
   /** Handles one answer of the node: an error, a state, or 304 if the state is unchanged. */

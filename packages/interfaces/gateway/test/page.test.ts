@@ -71,6 +71,7 @@ test('a page', async (t) => {
   await t.test('is absent until a deploy, and asking for it creates no groups', async () => {
     assert.match((await page('/')).text, /No page is deployed/)
     assert.deepEqual(await node.ordered.groups(), [])
+    // The video has three pieces, the empty file none, and the other four files one each.
     assert.equal(await publish(node, first), 7)
   })
 
@@ -247,7 +248,8 @@ test('a node serves its known page only if the list of releases cannot be read, 
     return ['first', 'second'].filter((path) => page?.find(path))
   }
   assert.deepEqual(await served(), ['first'])
-  // Longer than a node without a majority waits.
+  // This read takes longer than the 500 ms that a request waits after a failed read. None has
+  // failed yet, so the request has to wait for it, and serve the new page.
   list = () => setTimeout(600, listOf('second'))
   assert.deepEqual(await served(), ['second'])
   list = () => Promise.reject(new HalleyError('NO_MAJORITY', 'no leader'))

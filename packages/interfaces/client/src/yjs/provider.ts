@@ -354,6 +354,7 @@ export class HalleyProvider {
     this.#running.add(loop)
     // Yield first, so that all updates of the current task are handled together.
     await undefined
+    // The code of the last error that listeners got. A retry that fails the same way is silent.
     let reported: string | undefined
     for (let failures = 0; this.#hasWork(loop);) {
       try {
@@ -398,6 +399,7 @@ export class HalleyProvider {
     // poll ends this pause when the right returns.
     const isFollowed = isReadOnly && this.#rightsTimer !== undefined
     const backoffMs = Math.min(recoveryPauseMs(error, failures), REFUSED_MS)
+    // 2 ** 30 ms, 12 days, stands for no limit: a timer cannot take Infinity.
     const ms = isFollowed ? 2 ** 30 : Math.max(backoffMs, retryAfterMs(error), this.#unsent.pauseMs)
     const slept = sleep(ms, refusal.signal)
     this.#refusal = refusal

@@ -87,20 +87,19 @@ export function pageChecker({
       checkHost(host)
       hosts.set(socket, host)
     }
-    if (isProxied)
-      for (const forwarded of String(request.headers['x-forwarded-host'] ?? '').match(/[^,\s]+/g) ??
-        [])
-        checkHost(forwarded)
+    if (isProxied) {
+      const forwardedHosts = String(request.headers['x-forwarded-host'] ?? '').match(/[^,\s]+/g)
+      for (const forwarded of forwardedHosts ?? []) checkHost(forwarded)
+    }
     // A class that answers HTTP decides itself which origins it serves.
     if (about.isForClass) return undefined
-    if (
+    const isAllowed =
       origin !== undefined &&
       (allowed.has(origin) ||
         allowed.has('*') ||
         isForAllPages ||
         isAtPort(origin, host, pagePort?.()))
-    )
-      return allowOrigin(request, origin, setHeader)
+    if (isAllowed) return allowOrigin(request, origin, setHeader)
     // Undefined for the origin `null`, and for anything else that is not a URL.
     const originHost = origin === undefined ? undefined : URL.parse(origin)?.host
     if (origin !== undefined && originHost !== host?.toLowerCase()) {
@@ -110,12 +109,14 @@ export function pageChecker({
       // need a certificate for its own name, which the proxy does not have.
       const isSafe = hasTokens || origin.startsWith('https:') || cannotBeRebound(name)
       const isOwnPage = known.has(name) || (site === 'same-origin' && isSafe)
-      if (!(hasTokens || isProxied) || !isOwnPage) throw foreignPage(origin, isProxied)
+      const mayDifferFromHost = hasTokens || isProxied
+      if (!mayDifferFromHost || !isOwnPage) throw foreignPage(origin, isProxied)
     }
     // A page that links to the console learns nothing from the answer.
     const isFollowedLink = isForAllPages && request.headers['sec-fetch-mode'] === 'navigate'
-    if (site !== undefined && site !== 'same-origin' && site !== 'none' && !isFollowedLink)
-      throw foreignPage(String(site))
+    // `none` means that the user has caused the request, as by typing its URL.
+    const isFromOtherPage = site !== undefined && site !== 'same-origin' && site !== 'none'
+    if (isFromOtherPage && !isFollowedLink) throw foreignPage(String(site))
     return undefined
   }
 }

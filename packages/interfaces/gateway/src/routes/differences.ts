@@ -73,7 +73,10 @@ function inObject(
     .map((name): Operation => ({ op: 'remove', path: pathOf(name) }))
   // A patch adds a new property at the end, so the properties that have to follow it are moved
   // there too. JavaScript sorts integer names by itself.
-  let [at, isInPlace] = [0, true]
+  // `at` walks through the kept names in their old order. From the first name that is new or out of
+  // that order, `isInPlace` stays false.
+  let at = 0
+  let isInPlace = true
   for (const name of Object.keys(after)) {
     const path = pathOf(name)
     const isKept = Object.hasOwn(before, name)
@@ -107,15 +110,15 @@ function inArray(
     const path = `${base}/${wanted.at}`
     // How far ahead the old item is in the new array, and the new item in the old one: 0 if they
     // are equal, and Infinity if it is not there.
-    const [untilWanted, untilThere] = [wanted.distanceTo(old.text), old.distanceTo(wanted.text)]
-    const [item, next] = [before[old.at], after[wanted.at]]
+    const untilWanted = wanted.distanceTo(old.text)
+    const untilThere = old.distanceTo(wanted.text)
+    const item = before[old.at]
+    const next = after[wanted.at]
     const isGone = untilWanted === Number.POSITIVE_INFINITY
+    const isNew = untilThere === Number.POSITIVE_INFINITY
+    // If one item goes and another with the same id comes in its place, it is patched instead.
     const isChanged =
-      isGone &&
-      untilThere === untilWanted &&
-      item !== undefined &&
-      next !== undefined &&
-      idOf(item) === idOf(next)
+      isGone && isNew && item !== undefined && next !== undefined && idOf(item) === idOf(next)
     if (untilWanted === 0 || isChanged) {
       if (isChanged)
         for (const operation of inValue(item, next, path, budget)) patch.push(operation)

@@ -231,10 +231,11 @@ async function exportPage(
   if (names === undefined) {
     const page = await node.export(next)
     if (page.next !== undefined || ordered === false) return page
-    return (await node.ordered.groups()).length === 0
-      ? page
-      : { ...page, next: orderedCursor(page.silent) }
+    // This is the last page of always-writable objects. Without groups, no ordered ones follow.
+    const hasGroups = (await node.ordered.groups()).length > 0
+    return hasGroups ? { ...page, next: orderedCursor(page.silent) } : page
   }
+  // The cursor carries the nodes that did not answer, so that the last page still names them.
   const silent = names === '' ? [] : names.split('~')
   const only = query.classes === undefined ? [] : [{ classes: query.classes.match(/[^,]+/g) ?? [] }]
   const page = await node.ordered.export(cursor || undefined, ...only)

@@ -387,8 +387,8 @@ class AskedRun {
     try {
       for await (const seen of this.#classes.watch(name, id, 'status', [], options)) {
         const isUnknown = seen.error?.code === 'RUN_UNKNOWN'
-        if (seen.error?.code === 'RUN_FORBIDDEN' || (isUnknown && status !== undefined))
-          throw seen.error
+        const wasDeleted = isUnknown && status !== undefined
+        if (seen.error?.code === 'RUN_FORBIDDEN' || wasDeleted) throw seen.error
         // The timer starts with the first result, and again with the first status, because a run
         // that is unknown at first gets a shorter wait.
         if (status === undefined && (seen.value !== undefined || timer === undefined)) {

@@ -105,14 +105,17 @@ export function failedSends(ask: Ask, groupCount: () => Promise<number>): Failed
     const [, first, cursor] = /^(\d{1,4})(?:-([0-9a-f]{14}))?$/.exec(next ?? '0') ?? []
     if (first === undefined) throw invalidRequest('"next" is that of the page before')
     const groups = await groupCount()
-    for (let [group, after] = [Number(first), cursor as string | undefined]; group < groups;) {
+    let group = Number(first)
+    let after: string | undefined = cursor
+    while (group < groups) {
+      // All sends of a sender are in its own group, so the other groups are not asked.
       const isWanted = sender === undefined || groupOf(sender, groups) === group
       const page: DeadLettersPage = isWanted ? await pageOf(group, after) : { letters: [] }
       const letters = page.letters.filter(
-        ({ id: own, envelope }) =>
-          (key ?? envelope.from) === envelope.from &&
-          (to ?? envelope.to) === envelope.to &&
-          (id ?? own) === own
+        (letter) =>
+          (key === undefined || letter.envelope.from === key) &&
+          (to === undefined || letter.envelope.to === to) &&
+          (id === undefined || letter.id === id)
       )
       const following = page.next === undefined ? `${group + 1}` : `${group}-${page.next}`
       yield { group, letters, following }

@@ -197,6 +197,8 @@ export function orderedApi({
       const now = (await groups()).filter(isWanted)
       const left = now.filter(({ leader }) => leader === undefined)
       if (now.length > 0 && left.length === 0) return
+      // On an open network, groups may refuse this node. If all that are left have done so, more
+      // waiting is useless.
       if (!standing?.trust.isOpenNetwork || left.length === 0) continue
       if (!left.every((group) => hasRefused(before[group.group], group))) continue
       const done =
