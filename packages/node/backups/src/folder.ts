@@ -50,7 +50,9 @@ export async function* readCopies(
     const damaged = new Set<Key>()
     const found =
       keys.length === 0 ? mergedRecords(storages, damaged) : recordsOf(storages, keys, damaged)
-    for (const [key, record] of orderedPrefix === undefined ? found : []) {
+    const alwaysWritable = orderedPrefix === undefined ? found : []
+    for (const [key, record] of alwaysWritable) {
+      // One intact copy is enough, even if that of another folder is damaged.
       damaged.delete(key)
       const object = exported(key, record, wallMs())
       if (object !== undefined) yield object
@@ -58,6 +60,7 @@ export async function* readCopies(
     const wanted = keys.length > 0 ? keys : orderedPrefix
     for (const [key, record, pages] of recordsOnDisks(storages.map(orderDisk), cut, wanted)) {
       if (record === undefined) damaged.add(key)
+      // An ordered object has one version, whose counter is its revision.
       const revision = record?.siblings[0]?.dot.counter ?? 0
       let part = 0
       for (const page of pages) {

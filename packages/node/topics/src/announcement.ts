@@ -89,12 +89,16 @@ export class Announcement {
    */
   async store(contact: Contact): Promise<void> {
     const { tree, key, now } = this.#parts
-    const [at, body, last] = [now(), encodeContact(contact), this.#descent]
+    const at = now()
+    const body = encodeContact(contact)
+    const last = this.#descent
     this.#triedAt = at
     this.#descent = undefined
     for (const [bucket, time] of this.#stored)
       if (at - time > LIFETIME_MS) this.#stored.delete(bucket)
     const path = await pathOf(this.#root, key, contact.coordinates)
+    // After a recent descent, this one takes a shortcut to the parent of its last bucket. It keeps
+    // that descent's time, so that the root is visited again after `DESCEND_MS`.
     const depth = last && this.#since(last.at) < DESCEND_MS ? path.indexOf(last.bucket) : 0
     const shortcut = depth > 1 ? last : undefined
     let hasSkipped = false

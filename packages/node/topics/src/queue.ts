@@ -115,6 +115,7 @@ export class Queue {
   }
 
   async #retry(job: () => Promise<void>): Promise<void> {
+    // Becomes false `PATIENCE_MS` after the first failure.
     let isPatient = true
     for (let retries = 0; this.#state !== 'closed'; retries++) {
       try {
@@ -126,7 +127,8 @@ export class Queue {
         // A queue that is draining retries only once. The node's peers may be stopping too, and a
         // stop must not wait for them to return.
         const mayRetry = this.#state === 'open' ? isPatient : retries === 0
-        if (!(isOverload(error) ? retries < OVERLOAD_RETRIES : mayRetry)) throw error
+        const givesUp = isOverload(error) ? retries >= OVERLOAD_RETRIES : !mayRetry
+        if (givesUp) throw error
       }
       if (retries === 0) void this.#sleep(PATIENCE_MS).then(() => (isPatient = false))
       await this.#sleep(backoffMs(retries, FIRST_PAUSE_MS, LONGEST_PAUSE_MS))

@@ -269,17 +269,12 @@ export function countText({ objects, short, unknown, repairedInMs }: CopiesView)
     return objects === 0
       ? `there are no objects yet${caveat}`
       : `${objectsHave(objects)} as many copies as ${objects === 1 ? 'it' : 'they'} should${caveat}`
+  // `short[0]` counts the objects that lack exactly one copy.
   const beyondOne = lacking - (short[0] ?? 0)
-  const what =
-    beyondOne === 0
-      ? 'one copy less'
-      : beyondOne === lacking
-        ? 'at least two copies less'
-        : 'fewer copies'
-  const worse =
-    beyondOne === 0 || beyondOne === lacking
-      ? ''
-      : `, and ${beyondOne.toLocaleString('en-US')} of them lack two or more`
+  const isMixed = beyondOne !== 0 && beyondOne !== lacking
+  const alike = beyondOne === 0 ? 'one copy less' : 'at least two copies less'
+  const what = isMixed ? 'fewer copies' : alike
+  const worse = isMixed ? `, and ${beyondOne.toLocaleString('en-US')} of them lack two or more` : ''
   const end = repairedInMs === undefined ? '' : `; repaired in about ${showDuration(repairedInMs)}`
   return `${objectsHave(lacking)} ${what} than ${lacking === 1 ? 'it' : 'they'} should${worse}${caveat}${end}`
 }

@@ -183,29 +183,7 @@ export class EventMonitor {
   #checkPeers(snapshot: Snapshot, now: Millis): void {
     const { peers, isRing } = snapshot
     if (peers === this.#settledPeers) return
-    const joined: string[] = []
-    const down: string[] = []
-    const back: string[] = []
-    let awayMs = 0
-    let isSettled = true
-    for (const { id, up } of peers) {
-      let condition = this.#peers.get(id)
-      if (condition === undefined) {
-        // Outside a ring, a node that this one has never been connected to is not reported as down.
-        if (!isRing && up !== true) continue
-        condition = new DebouncedCondition(DOWN_MS, 0)
-        this.#peers.set(id, condition)
-        joined.push(id)
-      }
-      const change = condition.check(up === undefined ? undefined : !up, now)
-      if (up === false || condition.isReported) isSettled = false
-      if (up === true) this.#down.delete(id)
-      else if (up === false && condition.isReported) this.#down.add(id)
-      if (change === 'begins') down.push(id)
-      if (change !== 'ends') continue
-      back.push(id)
-      awayMs = Math.max(awayMs, condition.lastedMs)
-    }
+    const { joined, down, back, awayMs, isSettled } = this.#trackPeers(snapshot, now)
     const known = new Set(peers.map(({ id }) => id))
     const departed = isRing ? [...this.#peers.keys()].filter((id) => !known.has(id)) : []
     // Forget the members that have left, and the oldest peers beyond the limit.
@@ -239,6 +217,40 @@ export class EventMonitor {
       remedy: adviceOnDown(snapshot, down.length === 1 ? 'it' : 'them')
     })
     log('node-up', back, `back after ${showDuration(awayMs)}`)
+  }
+
+  /**
+   * Updates the condition of each peer, and `#down`. Returns the changes since the last check.
+   * `awayMs` is the longest absence among the peers that are back. `isSettled` says that no peer is
+   * down, or still reported as down.
+   */
+  #trackPeers({ peers, isRing }: Snapshot, now: Millis) {
+    const joined: string[] = []
+    const down: string[] = []
+    const back: string[] = []
+    let awayMs = 0
+    let isSettled = true
+    for (const { id, up } of peers) {
+      let condition = this.#peers.get(id)
+      if (condition === undefined) {
+        // Outside a ring, a node that this one has never been connected to is not reported as down.
+        if (!isRing && up !== true) continue
+        condition = new DebouncedCondition(DOWN_MS, 0)
+        this.#peers.set(id, condition)
+        joined.push(id)
+      }
+      // The condition is "this peer is down". `up` is undefined while that is unknown.
+      const change = condition.check(up === undefined ? undefined : !up, now)
+      if (up === false || condition.isReported) isSettled = false
+      if (up === true) this.#down.delete(id)
+      else if (up === false && condition.isReported) this.#down.add(id)
+      if (change === 'begins') down.push(id)
+      if (change === 'ends') {
+        back.push(id)
+        awayMs = Math.max(awayMs, condition.lastedMs)
+      }
+    }
+    return { joined, down, back, awayMs, isSettled }
   }
 
   /** Tracks the condition that requests fail, from the counters of failed ones. */
@@ -330,9 +342,13 @@ export class EventMonitor {
     }
     const change = condition.check(holds, now)
     if (change === 'ends') this.#log({ level: 'info', ...ends(showDuration(condition.lastedMs)) })
-    if (!holds && !(isCounted && condition.hasHeldWithin(CLEAR_MS, now)))
-      this.#warnings.delete(name)
-    if (!holds || !condition.isReported) return
+    if (!holds) {
+      // A counter does not grow at every check, so its warning outlasts the last growth.
+      const lingers = isCounted && condition.hasHeldWithin(CLEAR_MS, now)
+      if (!lingers) this.#warnings.delete(name)
+      return
+    }
+    if (!condition.isReported) return
     const { kind, level = 'warn', message, cause, details } = found
     // The numbers in the message may have changed.
     if (level !== 'info') this.#warnings.set(name, found)

@@ -76,22 +76,9 @@ export class GroupsMonitor {
     groups = 0
   ): boolean {
     const isSmall = peers.length <= MAX_PEERS
-    if (peers !== this.#seen) {
-      const before = this.#peers
-      this.#seen = peers
-      this.#peers = new Set(isSmall ? peers.flatMap(({ id, up }) => (up === false ? [] : id)) : [])
-      const gone = before.difference(this.#peers)
-      const hasChanged = gone.size > 0 || !this.#peers.isSubsetOf(before)
-      const missing = gone.union(
-        new Set(peers.filter(({ up }) => up === false).map(({ id }) => id))
-      )
-      // Among many peers, a change matters only if more nodes are missing than a group survives. A
-      // node that knows of no groups ignores it: peers that know of some say so when they connect.
-      const mayHaveCostMajority =
-        hasGroups && gone.size > 0 && missing.size > failuresSurvived(quorum?.n ?? 1)
-      if (peers.length <= FEW_PEERS ? hasChanged : mayHaveCostMajority) this.#changedAt = now
-    }
+    if (peers !== this.#seen) this.#notePeers(peers, hasGroups, quorum?.n ?? 1, now)
     this.#firstCheckAt ??= now
+    // The last poll began before the leaders could notice the latest change of peers.
     const isStale = this.#polledAt < this.#changedAt + NOTICE_MS
     const stretch = peers.length > FEW_PEERS ? (peers.length / FEW_PEERS) * (1 + this.#jitter) : 1
     const discoveryMs = DISCOVERY_MS * stretch
@@ -106,6 +93,21 @@ export class GroupsMonitor {
     if (!isWanted || now - this.#polledAt < intervalMs) return false
     this.#polledAt = now
     return true
+  }
+
+  /** Takes a new list of peers, and notes the time if the change may concern the groups. */
+  #notePeers(peers: Snapshot['peers'], hasGroups: boolean, n: number, now: Millis): void {
+    const isSmall = peers.length <= MAX_PEERS
+    const before = this.#peers
+    this.#seen = peers
+    this.#peers = new Set(isSmall ? peers.flatMap(({ id, up }) => (up === false ? [] : id)) : [])
+    const gone = before.difference(this.#peers)
+    const hasChanged = gone.size > 0 || !this.#peers.isSubsetOf(before)
+    const missing = gone.union(new Set(peers.filter(({ up }) => up === false).map(({ id }) => id)))
+    // Among many peers, a change matters only if more nodes are missing than a group survives. A
+    // node that knows of no groups ignores it: peers that know of some say so when they connect.
+    const mayHaveCostMajority = hasGroups && gone.size > 0 && missing.size > failuresSurvived(n)
+    if (peers.length <= FEW_PEERS ? hasChanged : mayHaveCostMajority) this.#changedAt = now
   }
 
   /** The result of a status poll, also of an operator's. */

@@ -263,7 +263,8 @@ function placementOf(options: CreateNodeOptions): Placement {
   check('PLACEMENT_INVALID', 'placement', NODE_OPTIONS.placement, placement)
   for (const [name, row] of Object.entries<OptionRow>(NODE_OPTIONS)) {
     const value: unknown = Reflect.get(options, name)
-    if (!row.ringOnly || (row.type === 'switch' ? value !== true : value === undefined)) continue
+    const isGiven = row.type === 'switch' ? value === true : value !== undefined
+    if (!row.ringOnly || !isGiven) continue
     if (placement !== 'ring') throw badPlacement(`${name} needs placement ring`)
     check('PLACEMENT_INVALID', name, row, value)
   }

@@ -49,6 +49,8 @@ export function orderDisk(storage: Storage): OrderDisk {
           remaining[span.reverse ? 'before' : 'after'] = entry.key
           count++
         }
+        // After a full batch, the next one begins behind its last intact entry. So it finds the
+        // damaged keys that are left here again.
         if (count === limit) continue
         for (const key of damaged) yield [nameOf(key), DAMAGED]
         return
