@@ -94,9 +94,8 @@ function addStatus(parent: Command, terminal: Terminal): Command {
         ? finalStatusOf(options, name, terminal)
         : statusOf(options, name))
       terminal.out(options.json ? JSON.stringify(status) : showStatus(status))
-      for (const counted of status.isWorkflow && !options.json
-        ? await countRuns(options, name)
-        : [])
+      const runCounts = status.isWorkflow && !options.json ? await countRuns(options, name) : []
+      for (const counted of runCounts)
         terminal.out(`\n${showCounts(counted)}. "halley run list ${name}" lists them.`)
       if (!options.json) warnOfStall(terminal, status)
       const { failures, outdated } = status

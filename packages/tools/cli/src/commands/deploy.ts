@@ -192,10 +192,12 @@ async function deployProject(deploy: Deploy, folder: string): Promise<void> {
   if (page !== undefined) await checkOwner(options, "the network's page", ownerOf(releases))
   const isNewPage = page !== undefined && page.hash !== currentOf(releases)?.page?.hash
   if (options.dryRun) {
-    const change = isNewPage
-      ? `would be replaced: ${plural(page.files.length, 'file')}`
-      : 'has not changed'
-    if (page !== undefined && !options.json) terminal.out(`the page ${change}`)
+    if (page !== undefined && !options.json)
+      terminal.out(
+        isNewPage
+          ? `the page would be replaced: ${plural(page.files.length, 'file')}`
+          : 'the page has not changed'
+      )
     await trySave(plans, options, terminal)
     const pageChange = page && (isNewPage ? 'replaced' : 'unchanged')
     return dryRun(plans, classes, { ...options, page: pageChange }, terminal)
@@ -221,10 +223,8 @@ async function deployProject(deploy: Deploy, folder: string): Promise<void> {
   if (isNewPage && release?.page)
     terminal.out(`the nodes serve the new page: ${showPage(release.page)}`)
   else if (page !== undefined) unchanged.push('the page')
-  if (unchanged.length > 0)
-    terminal.out(
-      `${deployed.length > 0 || isNewPage ? 'unchanged' : 'nothing has changed'}: ${unchanged.join(', ')}`
-    )
+  const title = deployed.length > 0 || isNewPage ? 'unchanged' : 'nothing has changed'
+  if (unchanged.length > 0) terminal.out(`${title}: ${unchanged.join(', ')}`)
 }
 
 async function deployFiles(deploy: Deploy, files: readonly string[]): Promise<void> {

@@ -43,7 +43,8 @@ export function addKeys(program: Command, terminal: Terminal): void {
     .action(async (prefix = '', options: ListCommand) => {
       const { after, all, json, ordered = false } = options
       const unread: string[] = []
-      let [listed, isComplete] = [0, true]
+      let listed = 0
+      let isComplete = true
       // Nodes hold different always-writable objects, so all pages must come from one node. Any
       // node lists the same ordered ones.
       const retries = new Retries(ordered ? options : await oneNode(options, terminal), terminal)
@@ -134,6 +135,7 @@ export function addRows(program: Command, terminal: Terminal): void {
           if (!(await outputDrained())) return
           listed += rows.length
           if (next !== undefined && options.all) continue
+          // This is the last page to print.
           const more = next === undefined ? '' : '; --all lists the rest'
           const summary = `${grouped(listed)} of ${plural(count, 'row')}, which take ${grouped(bytes)} bytes in all`
           return options.json ? undefined : terminal.out(summary + more)

@@ -212,8 +212,9 @@ class ClassLog {
         if (!hasMore) break
       }
     } catch (error) {
-      if (!(error instanceof CliError) || !(NO_CLASS.has(error.code) || lines.length > 0))
-        throw error
+      if (!(error instanceof CliError)) throw error
+      // Lines that were read are returned despite the error, because the cursor has passed them.
+      if (!NO_CLASS.has(error.code) && lines.length === 0) throw error
       if (error.code === 'RIGHT_MISSING' && this.isWhole)
         this.#say(`if ${this.#name} is a class, its logs need the right operate`)
     }

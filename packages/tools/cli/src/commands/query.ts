@@ -119,12 +119,7 @@ export function addIndex(program: Command, terminal: Terminal): void {
             options.json ? JSON.stringify(body) : lines.join('\n') || `${name} has no indexes`
           )
         }
-        const view = (await retries.get<ClassList>('/v1/classes')).classes.find(
-          (one) => one.name === name
-        )
-        const definition = view?.versions.findLast(({ indexes = {} }) =>
-          Object.hasOwn(indexes, index)
-        )?.indexes?.[index]
+        const definition = await definitionOf(name, index, retries)
         // The node explains an unknown class or index.
         const where = definition === undefined ? {} : whereOf(command, definition, values)
         const filter =
@@ -133,17 +128,10 @@ export function addIndex(program: Command, terminal: Terminal): void {
             : parsedValue(command, '--filter', options.filter)
         const query = { where: jsonParameter(where), filter: jsonParameter(filter) }
         const path = `/v1/indexes/${name}/${encodeURIComponent(index)}`
-        const note = ({ unindexed, isProvisional }: Omit<IndexPage, 'items'>): void => {
-          if (isProvisional) terminal.err(PROVISIONAL)
-          if (unindexed)
-            terminal.err(
-              `note: the index cannot hold ${plural(unindexed, 'instance')}; "halley index ${name}" says why`
-            )
-        }
         if (options.count) {
           const body = await retries.get(withQuery(`${path}/count`, query))
           terminal.out(options.json ? JSON.stringify(body) : String(body.count))
-          return note(body)
+          return noteGaps(terminal, name, body)
         }
         const range = {
           limit: options.limit ?? (options.all ? 1_000 : 100),
@@ -153,6 +141,7 @@ export function addIndex(program: Command, terminal: Terminal): void {
           retries.get<IndexPage>(withQuery(path, { ...query, ...range, after }))
         for await (const page of pagesOf(read, options.after)) {
           const { items, isPartial, next } = page
+          // A partial page has ended at the scan limit. If it is empty, "no entries" would mislead.
           if (items.length > 0 || !isPartial) printPage(terminal, page, options.json === true)
           if (next !== undefined && !options.all) {
             const why = isPartial
@@ -160,10 +149,35 @@ export function addIndex(program: Command, terminal: Terminal): void {
               : 'there are more'
             terminal.err(`${why}; add --all, or --after ${next}`)
           }
-          if (next === undefined || !options.all) return note(page)
+          if (next === undefined || !options.all) return noteGaps(terminal, name, page)
           if (!(await outputDrained())) return
         }
       }
+    )
+}
+
+/** The index as the latest version of the class that has it defines it. */
+async function definitionOf(
+  name: string,
+  index: string,
+  retries: Retries
+): Promise<IndexDefinition | undefined> {
+  const { classes } = await retries.get<ClassList>('/v1/classes')
+  const view = classes.find((one) => one.name === name)
+  const version = view?.versions.findLast(({ indexes = {} }) => Object.hasOwn(indexes, index))
+  return version?.indexes?.[index]
+}
+
+/** Says why a result of an index may lack instances of the class `name`. */
+function noteGaps(
+  terminal: Terminal,
+  name: string,
+  { unindexed, isProvisional }: Omit<IndexPage, 'items'>
+): void {
+  if (isProvisional) terminal.err(PROVISIONAL)
+  if (unindexed)
+    terminal.err(
+      `note: the index cannot hold ${plural(unindexed, 'instance')}; "halley index ${name}" says why`
     )
 }
 

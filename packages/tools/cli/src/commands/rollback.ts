@@ -43,17 +43,7 @@ export function addRollback(program: Command, terminal: Terminal): void {
       const undone = currentOf(releases)
       for (const [at, view] of classes.entries()) {
         const hadShare = undone?.classes.some(({ name, share }) => name === view.name && share)
-        const { name, percent, stable, isWorkflow } = view
-        const reached = isWorkflow
-          ? 'new runs'
-          : areBack[at]
-            ? 'all instances'
-            : 'the instances that can take it'
-        terminal.out(
-          percent < 100
-            ? `  ${name} has its earlier share again: version ${latestVersion(view)} for ${percent} % of the ${isWorkflow ? 'new runs' : 'instances'}, ${stable} for the others`
-            : `  ${name} has its earlier code for ${reached}, as version ${latestVersion(view)}${hadShare ? '; its share has ended' : ''}`
-        )
+        terminal.out(showRolledBack(view, areBack[at] === true, hadShare === true))
         for (const line of showWarnings(view.warnings)) terminal.err(line)
       }
       if (release.page?.hash !== undone?.page?.hash)
@@ -67,6 +57,21 @@ export function addRollback(program: Command, terminal: Terminal): void {
           '  no code has changed; a class that was new stays until "halley class remove"'
         )
     })
+}
+
+/**
+ * The line that says which code a class or a workflow has after the rollback.
+ * @param areAllBack all instances can take the earlier code
+ * @param hadShare the class had a share in the release that was rolled back
+ */
+function showRolledBack(view: ClassView, areAllBack: boolean, hadShare: boolean): string {
+  const { name, percent, stable, isWorkflow } = view
+  const version = latestVersion(view)
+  if (percent < 100)
+    return `  ${name} has its earlier share again: version ${version} for ${percent} % of the ${isWorkflow ? 'new runs' : 'instances'}, ${stable} for the others`
+  const instances = areAllBack ? 'all instances' : 'the instances that can take it'
+  const reached = isWorkflow ? 'new runs' : instances
+  return `  ${name} has its earlier code for ${reached}, as version ${version}${hadShare ? '; its share has ended' : ''}`
 }
 
 /** The advice for instances that cannot take the earlier code after a rollback. */

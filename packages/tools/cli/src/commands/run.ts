@@ -148,6 +148,7 @@ async function follow(
     // The run may not exist yet, because a method of a class is just starting it. This get waits a
     // second for the run, and throws if it does not appear.
     if (error?.code === 'RUN_UNKNOWN') await getJson(anyNode, `${runPath(name, id)}?wait=1s`)
+    // An error that names a method comes from the run itself. Others are shown, and may pass.
     if (error !== undefined && 'method' in error && error.code !== 'RUN_UNKNOWN')
       throw new CliError(error.code, error.message, { method: 'status' })
     const status = value as RunStatus | undefined
@@ -242,43 +243,58 @@ function addResume(parent: Command, terminal: Terminal): void {
     .examples('halley run resume fulfil order-7', 'halley run resume fulfil --all')
     .action(async (name: string, id: string | undefined, options: RunCommand) => {
       if ((id === undefined) === !options.all) command.error('error: name either a run or --all')
-      const resume = async (one: string): Promise<void> => {
-        const status = await post<RunStatus>(options, runPath(name, one, 'resume'), {
-          retry: options.retry
-        })
-        if (status.state === 'failed' || status.cleanupError) throwIfFailed(status)
-        const text = `${printableLine(`${name}/${one}`)} has version ${status.version}, and is ${showStatus(status)}`
-        terminal.out(options.json ? JSON.stringify({ id: one, ...status }) : text)
-        if (status.inheritedCleanupError && !options.json)
-          terminal.err(
-            `It stays listed until you delete it, because a cleanup has failed ${showError(status.inheritedCleanupError)}`
-          )
-      }
-      if (id !== undefined) return resume(id)
-      let [listed, tried, failed] = [0, 0, 0]
-      const state = options.cleanups ? 'cleanup-failed' : 'failed'
-      for await (const runs of runPages(name, state, Infinity, new Retries(options, terminal)))
-        for (const run of runs) {
-          listed++
-          if (!RESUMABLE.includes(run.state)) continue
-          tried++
-          await resume(run.id).catch((error: unknown) => {
-            if (!(error instanceof CliError) || error.details.method === undefined) throw error
-            const { code, message, details } = error
-            failed++
-            terminal.err(
-              options.json
-                ? JSON.stringify({ id: run.id, error: { code, message } })
-                : `${printableLine(`${name}/${run.id}`)}: ${showError({ ...details, code, message })}`
-            )
-          })
-        }
-      const none = `no ${options.cleanups ? 'cleanup' : 'run'} of ${name}`
-      if (tried === 0 && !options.json)
-        terminal.out(`${none} ${listed ? 'can be resumed' : 'has failed'}`)
-      const message = `${grouped(failed)} of ${grouped(tried)} runs did not continue`
-      if (failed > 0) throw new CliError('COMMANDS_FAILED', message, { failed, method: 'resume' })
+      if (id === undefined) await resumeAll(name, options, terminal)
+      else await resumeRun(name, id, options, terminal)
     })
+}
+
+/** @throws CliError, also if the run or its cleanup fails again */
+async function resumeRun(
+  name: string,
+  id: string,
+  options: RunCommand,
+  terminal: Terminal
+): Promise<void> {
+  const status = await post<RunStatus>(options, runPath(name, id, 'resume'), {
+    retry: options.retry
+  })
+  if (status.state === 'failed' || status.cleanupError) throwIfFailed(status)
+  const text = `${printableLine(`${name}/${id}`)} has version ${status.version}, and is ${showStatus(status)}`
+  terminal.out(options.json ? JSON.stringify({ id, ...status }) : text)
+  if (status.inheritedCleanupError && !options.json)
+    terminal.err(
+      `It stays listed until you delete it, because a cleanup has failed ${showError(status.inheritedCleanupError)}`
+    )
+}
+
+/** @throws CliError COMMANDS_FAILED at the end, if some runs did not continue */
+async function resumeAll(name: string, options: RunCommand, terminal: Terminal): Promise<void> {
+  let listed = 0
+  let tried = 0
+  let failed = 0
+  const state = options.cleanups ? 'cleanup-failed' : 'failed'
+  for await (const runs of runPages(name, state, Infinity, new Retries(options, terminal)))
+    for (const run of runs) {
+      listed++
+      if (!RESUMABLE.includes(run.state)) continue
+      tried++
+      await resumeRun(name, run.id, options, terminal).catch((error: unknown) => {
+        // An error that names a method concerns only this run. Any other ends the command.
+        if (!(error instanceof CliError) || error.details.method === undefined) throw error
+        const { code, message, details } = error
+        failed++
+        terminal.err(
+          options.json
+            ? JSON.stringify({ id: run.id, error: { code, message } })
+            : `${printableLine(`${name}/${run.id}`)}: ${showError({ ...details, code, message })}`
+        )
+      })
+    }
+  const none = `no ${options.cleanups ? 'cleanup' : 'run'} of ${name}`
+  if (tried === 0 && !options.json)
+    terminal.out(`${none} ${listed ? 'can be resumed' : 'has failed'}`)
+  const message = `${grouped(failed)} of ${grouped(tried)} runs did not continue`
+  if (failed > 0) throw new CliError('COMMANDS_FAILED', message, { failed, method: 'resume' })
 }
 
 const LISTED = 20

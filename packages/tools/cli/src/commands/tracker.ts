@@ -221,18 +221,21 @@ function addChange(parent: Command, terminal: Terminal, list: keyof typeof CHANG
       if (skipped.lines > 0)
         terminal.err(`halley: skipped ${plural(skipped.lines, 'invalid line')}`)
       for (const why of skipped.files) terminal.err(`halley: skipped a file: ${why}`)
+      // One info-hash in each line: 20 bytes are 40 digits.
       const text = hashes.toString('hex').replace(/.{40}/g, '$&\n')
       // An input without info-hashes is refused, because it may come from a failed download or
       // export. Otherwise a takedown would seem to have worked, or --replace would empty the list:
       // that would lift every takedown, or end every swarm.
-      const isAllInvalid = skipped.lines + skipped.files.length > 0
-      if (text === '' && (isAllInvalid || !(replace && options.allowEmpty))) {
+      const hasSkipped = skipped.lines + skipped.files.length > 0
+      const mayBeEmpty = replace && options.allowEmpty && !hasSkipped
+      if (text === '' && !mayBeEmpty) {
         const inputs = [...torrents, ...(file === undefined ? [] : [inputName(file)])]
-        const hint = replace && !isAllInvalid ? '; --allow-empty empties the list' : ''
+        const hint = replace && !hasSkipped ? '; --allow-empty empties the list' : ''
         const message = `${printableLine(inputs.slice(0, 3).join(', '))} has no info-hash, so nothing was changed${hint}`
         throw new CliError('FILE_INVALID', message, { file })
       }
-      const body = { [replace ? 'hashes' : remove ? 'remove' : 'add']: text }
+      const change = remove ? { remove: text } : { add: text }
+      const body = replace ? { hashes: text } : change
       const method = replace ? 'PUT' : 'POST'
       const answer = await request(options, {
         method,

@@ -98,7 +98,9 @@ export async function* changesAt(
   // Whether any address has proved right: by an event, or by an error that a wrong address would
   // not cause.
   let hasAnswered = false
+  // Whether the present outage has been reported.
   let hasWarned = false
+  // The timeouts in this outage, not counting its first failure. Each gives the next node longer.
   let timeouts = 0
   for (let turn = 0; ; turn++) {
     const node = nodes[turn % nodes.length] as string
@@ -111,11 +113,13 @@ export async function* changesAt(
         hasAnswered = true
         hasWarned = false
         timeouts = 0
+        // A heartbeat.
         if (data === undefined) continue
         lastEvent = id ?? lastEvent
         const change: Change = JSON.parse(data)
         yield change
-        if (change.error?.code !== 'NO_MAJORITY' || nodes.length === 1) continue
+        const triesNextNode = change.error?.code === 'NO_MAJORITY' && nodes.length > 1
+        if (!triesNextNode) continue
         // The node reaches no majority of the object's Raft group, so the next node is tried: it
         // may be in the larger part of a partition. The last event is forgotten, so that the next
         // node sends the state even if it is unchanged, which clears the error.
@@ -124,7 +128,8 @@ export async function* changesAt(
       }
     } catch (error) {
       hasAnswered ||= !isMisaddressed(error)
-      if (!isTransient(error) || (!hasAnswered && isLastNode)) throw error
+      const areAllMisaddressed = !hasAnswered && isLastNode
+      if (!isTransient(error) || areAllMisaddressed) throw error
       const why = lastEvent === undefined ? error.message : `the connection to ${node} is lost`
       if (!hasWarned)
         terminal.err(
@@ -132,6 +137,7 @@ export async function* changesAt(
         )
       if (isTimeout(error) && hasWarned) timeouts++
       hasWarned = true
+      // A timeout has taken its time already, so no pause follows.
       if (isTimeout(error)) continue
     }
     if (isLastNode) await setTimeout(RETRY_MS)

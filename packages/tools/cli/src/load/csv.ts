@@ -68,19 +68,22 @@ export async function* csvRecords(
       for (const [at, name] of names.entries()) {
         const cell = cells[at] ?? ''
         const column = columns[at]
-        if (name === '') {
-          if (cell !== '')
-            throw atLine(line, `column ${at + 1} has a value, but no name in the header`)
-        } else if (column === undefined) entries.push([name, cell])
-        else if (cell.trim() !== '') {
-          let value = attempt(column, cell, line)
-          if (value instanceof CellError && value.isAmbiguous && reopen !== undefined) {
-            await learnFrom(await reopen(), header, at, column)
-            value = attempt(column, cell, line)
-          }
-          if (value instanceof CellError) throw atLine(line, refusalOf(cell, name, column, value))
-          entries.push([name, value])
+        if (name === '' && cell !== '')
+          throw atLine(line, `column ${at + 1} has a value, but no name in the header`)
+        if (name === '') continue
+        if (column === undefined) {
+          entries.push([name, cell])
+          continue
         }
+        // A blank cell is no number or date, so the record lacks that field.
+        if (cell.trim() === '') continue
+        let value = attempt(column, cell, line)
+        if (value instanceof CellError && value.isAmbiguous && reopen !== undefined) {
+          await learnFrom(await reopen(), header, at, column)
+          value = attempt(column, cell, line)
+        }
+        if (value instanceof CellError) throw atLine(line, refusalOf(cell, name, column, value))
+        entries.push([name, value])
       }
       yield { line, fields: Object.fromEntries(entries) }
     }
@@ -130,7 +133,9 @@ function firstLineOf(head: string, warn: Warn): Start {
   const remedy = 'name a column of the header, as in --types NAME=text'
   if (header.cells.length === 1 && /[;\t|]/.test(second))
     throw atLine(at + 1, `this may be a title; ${remedy}`)
-  if (!/\d/.test(second) && /\d/.test(third))
+  // Names seldom have digits, and data mostly has. So the second line may be the real header.
+  const isSecondLikeHeader = !/\d/.test(second) && /\d/.test(third)
+  if (isSecondLikeHeader)
     warn?.(
       `has the columns ${header.cells.join(', ').slice(0, 200)} by line ${at + 1}; if that is a title, ${remedy}`
     )

@@ -11,14 +11,23 @@ const RECORD_CHARACTERS = 1_000_000
 
 /** @throws CliError FILE_INVALID */
 export async function* jsonRecords(chunks: AsyncIterable<string>): AsyncGenerator<FileRecord> {
-  let [line, firstLine, depth] = [1, 1, 0]
-  let [isInArray, isInString, isEscaped] = [false, false, false]
+  let line = 1
+  /** Whether the records are inside `[` and `]`. */
+  let isInArray = false
+  // The record that is being read: its text so far, the line where it began, and its open braces.
+  // Between records, `depth` is 0.
   let text = ''
+  let firstLine = 1
+  let depth = 0
+  // Braces in a string do not count, and an escaped quote does not end the string.
+  let isInString = false
+  let isEscaped = false
   for await (const chunk of chunks) {
     for (const character of chunk) {
       if (character === '\n' && isInString) throw atLine(line, 'a string has no closing quote')
       if (character === '\n') line++
-      if (depth === 0 && character !== '{') {
+      const isBetweenRecords = depth === 0 && character !== '{'
+      if (isBetweenRecords) {
         if (character === (isInArray ? ']' : '[')) isInArray = !isInArray
         else if (!/[\s,]/.test(character))
           throw atLine(
@@ -27,7 +36,10 @@ export async function* jsonRecords(chunks: AsyncIterable<string>): AsyncGenerato
           )
         continue
       }
-      if (depth === 0) [text, firstLine] = ['', line]
+      if (depth === 0) {
+        text = ''
+        firstLine = line
+      }
       text += character
       if (text.length > RECORD_CHARACTERS)
         throw atLine(
@@ -38,11 +50,12 @@ export async function* jsonRecords(chunks: AsyncIterable<string>): AsyncGenerato
       else if (character === '"') isInString = !isInString
       else if (isInString) isEscaped = character === '\\'
       else if (character === '{') depth++
-      else if (character === '}' && --depth === 0)
-        yield {
-          line: firstLine,
-          fields: jsonAt(firstLine, text, 'the record') as FileRecord['fields']
-        }
+      else if (character === '}') {
+        depth--
+        if (depth > 0) continue
+        const fields = jsonAt(firstLine, text, 'the record') as FileRecord['fields']
+        yield { line: firstLine, fields }
+      }
     }
   }
   if (depth > 0)

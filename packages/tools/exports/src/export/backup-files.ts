@@ -61,11 +61,15 @@ export async function findBackups(folder: string, own: Cluster): Promise<Backup[
   let groups: Promise<string | undefined> | undefined
   for (const name of await readdir(folder)) {
     const [, hour, minute, second, tag, part] = NAME.exec(name) ?? []
-    const [at, file] = [Date.parse(`${hour}:${minute}:${second}Z`), join(folder, name)]
-    if (hour === undefined || !(at <= wallMs()) || (tag !== undefined && tag !== own.tag)) continue
+    if (hour === undefined) continue
+    const at = Date.parse(`${hour}:${minute}:${second}Z`)
+    if (Number.isNaN(at) || at > wallMs()) continue
+    if (tag !== undefined && tag !== own.tag) continue
+    const file = join(folder, name)
     const ends = await endsOf(file)
     if (ends === undefined) continue
     if (tag === undefined) {
+      // A name without a tag does not show the cluster, so the file's first line has to.
       const cluster = groupsNamedIn(ends.head)
       if (cluster === undefined) continue
       groups ??= own.groups()

@@ -134,6 +134,7 @@ export class Collector {
       return output.write(objects, checkpoint)
     }
     let received = 0
+    // Whether the pages have covered as many records as the node has counted. Then none is missing.
     let isCounted = false
     while (checkpoint.next !== undefined) {
       const { ordered } = checkpoint
@@ -167,21 +168,13 @@ export class Collector {
         await write(objects)
       return this.#keys.has(key)
     }
-    // Objects that the pages lacked, although they existed before the export began.
-    let skipped = 0
     if (part?.keys !== undefined) {
       await output.write([await this.#firstLine(part.keys.values().some(isOrdered))])
       for (const key of part.keys) await addIfMissing(key)
     }
     // The check. /v1/keys lists only always-writable objects.
     const needsListing = !isCounted && !checkpoint.ordered && part?.keys === undefined
-    for await (const { keys } of needsListing ? keyPages(this.#retries) : [])
-      for (const { key, writtenAt } of keys) {
-        // Objects that were written after the export began are skipped. Otherwise the check would
-        // never end while clients keep writing.
-        if (writtenAt > at + CHECKED_BEYOND_MS || this.#keys.has(key)) continue
-        if ((await addIfMissing(key)) && writtenAt < at - CLOCK_SKEW_MS) skipped++
-      }
+    const skipped = needsListing ? await this.#checkListing(at, addIfMissing) : 0
     for (const key of checkpoint.unread) await addIfMissing(key)
     const unread = checkpoint.unread.filter((key) => !this.#keys.has(key)).map(bareKey)
 
@@ -214,6 +207,27 @@ export class Collector {
       doubts,
       flaw: checkpoint.flaw
     }
+  }
+
+  /**
+   * Adds the objects that the node lists and the pages lacked.
+   * @param beganAt when the export began
+   * @returns how many of them the pages should have had, because they existed before that
+   */
+  async #checkListing(
+    beganAt: number,
+    addIfMissing: (key: string) => Promise<boolean>
+  ): Promise<number> {
+    let skipped = 0
+    for await (const { keys } of keyPages(this.#retries))
+      for (const { key, writtenAt } of keys) {
+        // Objects that were written after the export began are left out. Otherwise the check would
+        // never end while clients keep writing.
+        if (writtenAt > beganAt + CHECKED_BEYOND_MS || this.#keys.has(key)) continue
+        const isAdded = await addIfMissing(key)
+        if (isAdded && writtenAt < beganAt - CLOCK_SKEW_MS) skipped++
+      }
+    return skipped
   }
 
   /**

@@ -43,6 +43,7 @@ export async function checkImport(
     const sent = window.map(({ json }) => batches.send(json))
     batches.flush()
     const results = await Promise.all(sent)
+    // A line that its batch has not confirmed is sent again alone, which yields its own error.
     const alone = window.splice(0).filter((_, at) => results[at]?.versions === undefined)
     if (alone.length < results.length) retries.answered()
     const errors = alone.map(({ line, json }) =>
@@ -59,6 +60,7 @@ export async function checkImport(
   let isFirstWindow = true
   try {
     for await (const line of skipThrough(options.after, order.objectsOf(lines))) {
+      // After the first window, a plain line is checked only if it may be an instance of a class.
       if (!isFirstWindow && isPlainLine(line.object)) {
         const name = classOf(line.key)
         if (name === '') continue
@@ -67,7 +69,9 @@ export async function checkImport(
       }
       const json = bodyOf(line.object)
       bytes += json.length
-      if (window.push({ line, json }) < BATCH_OBJECTS && bytes < WINDOW_BYTES) continue
+      window.push({ line, json })
+      const isWindowFull = window.length >= BATCH_OBJECTS || bytes >= WINDOW_BYTES
+      if (!isWindowFull) continue
       await checkWindow()
       bytes = 0
       isFirstWindow = false

@@ -108,7 +108,10 @@ export async function* noticingMistakes(
   for await (const line of lines) {
     if ('object' in line && 'value' in line.object && !('owner' in line.object)) {
       const key = markedKeyOf(line.object)
-      if (seen.has(key) && repeats++ === 0) firstRepeat = `line ${line.line} (${line.key})`
+      if (seen.has(key)) {
+        repeats++
+        firstRepeat ||= `line ${line.line} (${line.key})`
+      }
       if (seen.size < REMEMBERED_KEYS) seen.add(key)
       if (classOf(line.key) !== '') samples.set(classOf(key), line.key)
       const field = classOf(line.key) && nestedField(line.object.value)
@@ -120,9 +123,11 @@ export async function* noticingMistakes(
     warn(
       `an earlier key is repeated in ${plural(repeats, 'line')}, first in ${firstRepeat}; only one object for each key is kept`
     )
-  for (const { name, ordered } of samples.size === 0 ? [] : await classesIfAvailable(retries)) {
+  if (samples.size === 0) return
+  for (const { name, ordered } of await classesIfAvailable(retries)) {
     const [inOwnSpace, inOtherSpace] = ordered ? [orderedKey(name), name] : [name, orderedKey(name)]
-    const [field, key] = [nested.get(inOwnSpace), samples.get(inOtherSpace)]
+    const field = nested.get(inOwnSpace)
+    const key = samples.get(inOtherSpace)
     if (field !== undefined)
       warn(
         `the types inside fields of ${name}, such as ${field}, are not checked; to check them, load through a method with "halley call --each"`

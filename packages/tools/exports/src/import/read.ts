@@ -38,6 +38,16 @@ import { pipe } from 'it-pipe'
 import type { Remark, SendToStore } from './sends.ts'
 import { isRowsPart, type ObjectToStore, type Selection } from './store-objects.ts'
 
+/** The export that is being read. A file may have several, one after the other. */
+interface Section {
+  /** Its first line has been read, and its last line has not. */
+  isOpen: boolean
+  /** The objects since the last line that began or ended an export. */
+  objects: number
+  sends: number
+  cluster: string | undefined
+}
+
 /**
  * @param warn receives the reasons why objects may be missing from a file that is valid
  * @throws CliError FILE_UNREADABLE; FILE_INVALID if the file is empty, was cut off, or has a line
@@ -52,28 +62,16 @@ export async function* readExport(
   const wanted = new Set(keys)
   const missing = new Set(keys)
   let last = 0
-  /** Objects since the last line that began or ended an export. */
-  let objects = 0
-  let sends = 0
   let skipped = 0
-  let isInExport = false
-  let cluster: string | undefined
-  const cutOff = (number: number, sign = '') =>
-    invalid(file, number, `the export was cut off here${sign}. ${REMOVE}`)
+  let section: Section = { isOpen: false, objects: 0, sends: 0, cluster: undefined }
   for await (const group of numberedLines(file))
-    for (const { number, text, isLast } of group) {
+    for (const numbered of group) {
+      const { number } = numbered
       last = number
-      let line: Record<string, unknown>
-      try {
-        line = parseLine(text)
-      } catch (error) {
-        if (!(error instanceof ModelError)) throw error
-        const mayBeCut = isInExport && isLast && error.code !== 'VALUE_TOO_LARGE'
-        throw mayBeCut ? cutOff(number) : invalid(file, number, error.message)
-      }
+      const line = parseNumbered(file, numbered, section)
       const { key } = line
       if (typeof key === 'string') {
-        if (!isRowsPart(line)) objects++
+        if (!isRowsPart(line)) section.objects++
         if (ordered && line.ordered !== true) {
           if (wanted.size === 0) skipped++
           continue
@@ -81,27 +79,22 @@ export async function* readExport(
         if (!isRowsPart(line)) missing.delete(key)
         if (wanted.size === 0 || wanted.has(key)) yield { line: number, key, object: line }
       } else if ('send' in line) {
-        sends++
+        section.sends++
         if (wanted.size === 0 || wanted.has(String(line.from))) yield { send: line }
       } else if (line.halley === 'export') {
-        if (isInExport) throw cutOff(number)
-        isInExport = true
-        objects = 0
-        sends = 0
-        cluster = typeof line.cluster === 'string' ? line.cluster : undefined
+        // The first line of an export. The export before it must have ended.
+        if (section.isOpen) throw cutOff(file, number)
+        const cluster = typeof line.cluster === 'string' ? line.cluster : undefined
+        section = { isOpen: true, objects: 0, sends: 0, cluster }
         const revision = typeof line.revision === 'number' ? line.revision : undefined
         yield { source: { cluster, revision, at: Date.parse(String(line.at)) || wallMs() } }
       } else {
         // The last line of an export. Without its first line, a wrong count is only a warning.
-        const checkCount = (what: string, found: number, expected: unknown): void => {
-          if (isInExport && found !== expected)
-            throw cutOff(
-              number,
-              `: it has ${plural(found, what)}, and should have ${JSON.stringify(expected)}`
-            )
+        const { objects, sends, cluster } = section
+        if (section.isOpen) {
+          checkCount(file, number, 'object', objects, line.objects)
+          checkCount(file, number, 'send', sends, line.sends ?? 0)
         }
-        checkCount('object', objects, line.objects)
-        checkCount('send', sends, line.sends ?? 0)
         if (objects !== line.objects)
           warn(`${name} has ${plural(objects, 'object')}, and its export had ${line.objects}`)
         const { revision, at } = line
@@ -114,11 +107,11 @@ export async function* readExport(
           if (wanted.size > 0) warn(flaw)
           else yield { flaw }
         }
-        isInExport = false
-        objects = 0
+        section.isOpen = false
+        section.objects = 0
       }
     }
-  if (isInExport) throw cutOff(last)
+  if (section.isOpen) throw cutOff(file, last)
   if (last === 0) throw invalidInput(file, 'is empty')
   if (skipped > 0) warn(`--ordered has skipped ${plural(skipped, 'line')} without "ordered":true`)
   const [absent] = missing
@@ -127,6 +120,39 @@ export async function* readExport(
 }
 
 const REMOVE = 'To import what is there, remove the line with "halley":"export"'
+
+function cutOff(file: string, line: number, sign = ''): CliError {
+  return invalid(file, line, `the export was cut off here${sign}. ${REMOVE}`)
+}
+
+/** @throws CliError FILE_INVALID unless the export has as many items as its last line says */
+function checkCount(
+  file: string,
+  line: number,
+  what: 'object' | 'send',
+  found: number,
+  expected: unknown
+): void {
+  if (found === expected) return
+  const sign = `: it has ${plural(found, what)}, and should have ${JSON.stringify(expected)}`
+  throw cutOff(file, line, sign)
+}
+
+/** @throws CliError FILE_INVALID */
+function parseNumbered(
+  file: string,
+  { number, text, isLast }: NumberedLine,
+  section: Section
+): Record<string, unknown> {
+  try {
+    return parseLine(text)
+  } catch (error) {
+    if (!(error instanceof ModelError)) throw error
+    // If a file ends with a malformed line inside an export, the rest of that line is missing.
+    const mayBeCut = section.isOpen && isLast && error.code !== 'VALUE_TOO_LARGE'
+    throw mayBeCut ? cutOff(file, number) : invalid(file, number, error.message)
+  }
+}
 
 /** @throws ModelError */
 function parseLine(text: string): Record<string, unknown> {
@@ -165,6 +191,8 @@ interface NumberedLine {
 
 /** The lines that are not blank, in groups. @throws CliError FILE_UNREADABLE, FILE_INVALID */
 async function* numberedLines(file: string): AsyncGenerator<NumberedLine[]> {
+  // The latest line and its number. It is held back until the next one shows that it is not the
+  // last.
   let number = 0
   let text = ''
   const tooLong = () =>

@@ -285,13 +285,15 @@ export async function bringBackCode(
     for (const [at, { version, hash }] of targetsOf(view).entries()) {
       // If the cluster still has that version, a rollback is used instead of a deploy. A rollback
       // also marks the code that it replaces, so that no later rollback returns to that code.
-      const isKnown =
-        at === 0 && now?.versions.find((one) => one.version === version)?.hash === hash
-      const path = isKnown
-        ? classPath(name, 'rollback')
-        : `${classPath(name)}?percent=${at === 0 ? 100 : view.percent}`
-      const body = isKnown ? { version } : { code: await contents.source(hash) }
-      await retries.run(() => ask(target, { method: isKnown ? 'POST' : 'PUT', path, body }))
+      const isForAll = at === 0
+      if (isForAll && now?.versions.find((one) => one.version === version)?.hash === hash) {
+        const path = classPath(name, 'rollback')
+        await retries.run(() => ask(target, { method: 'POST', path, body: { version } }))
+        continue
+      }
+      const path = `${classPath(name)}?percent=${isForAll ? 100 : view.percent}`
+      const body = { code: await contents.source(hash) }
+      await retries.run(() => ask(target, { method: 'PUT', path, body }))
     }
   }
 }

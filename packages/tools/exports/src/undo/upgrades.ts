@@ -147,9 +147,12 @@ export async function upgradingAgain(
     if (view.state === 'removing' || (saved !== undefined && hasSameCode(saved, view))) continue
     for (const { hash } of targetsOf(view)) {
       const haveAllThisCode = hashes.values().every((one) => one === hash)
-      if (haveAllThisCode || found.includes(view)) continue
+      if (haveAllThisCode) continue
       const code = await deployedSource(retries, hash)
-      if (code !== undefined && (await hasOnUpgrade(code))) found.push(view)
+      if (code !== undefined && (await hasOnUpgrade(code))) {
+        found.push(view)
+        break
+      }
     }
   }
   return found
