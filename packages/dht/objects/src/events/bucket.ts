@@ -38,11 +38,12 @@ function entryStep(facts: EventFacts<PutRequest>): Step {
   if (created.do !== 'commit') return created
   const [{ supersedes, content }] = created.edits as [Edit & { readonly content: Content }]
   const [_ofOnPut, updated] = facts.outcomes
-  if (!updated?.ok)
+  if (updated === undefined)
     return invoke(facts, content.code as Code, 'update', {
       state: content.state,
       incoming: update.value
     })
+  if (!updated.ok) return { do: 'fail', failure: updated.failure }
   if (updated.decision === 'refuse') return refused('onUpdate')
   return commitPut(facts, [{ supersedes, content: { ...content, state: updated.state } }])
 }
