@@ -85,16 +85,27 @@ export function childrenOf(node: Node): Node[] {
   return children
 }
 
-/**
- * Visits a node and all below it, parents first. It does not recurse, because libraries have very
- * deep expressions.
- */
+type Visit = readonly [node: Node, parent: Node | undefined]
+
+/** Many checks walk the same program, and finding the children costs more than the checks do. */
+const visitsOfPrograms = new WeakMap<Node, readonly Visit[]>()
+
+/** Visits a node and all below it, parents first. The tree must not change. */
 export function walk(root: Node, visit: (node: Node, parent: Node | undefined) => void): void {
-  const waiting: [Node, Node | undefined][] = [[root, undefined]]
+  const visits = visitsOfPrograms.get(root) ?? visitsOf(root)
+  if (root.type === 'Program') visitsOfPrograms.set(root, visits)
+  for (const [node, parent] of visits) visit(node, parent)
+}
+
+/** It does not recurse, because libraries have very deep expressions. */
+function visitsOf(root: Node): Visit[] {
+  const visits: Visit[] = []
+  const waiting: Visit[] = [[root, undefined]]
   for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
-    visit(...next)
+    visits.push(next)
     for (const child of childrenOf(next[0]).reverse()) waiting.push([child, next[0]])
   }
+  return visits
 }
 
 /** The node and all below it, parents first. */
