@@ -61,6 +61,12 @@ interface StreamEvent extends Partial<Message> {
   readonly expires?: number
 }
 
+// A topic's subscribers get the same entries (feeds.ts), so each is converted once for all of them.
+const events = new WeakMap<Entry, StreamEvent>()
+const texts = new WeakMap<StreamEvent, string>()
+
+const textOf = (event: StreamEvent) => texts.getOrInsertComputed(event, JSON.stringify)
+
 /**
  * How each kind of stream writes an event. `latest`: the id that a browser sends when it
  * reconnects.
@@ -69,12 +75,12 @@ const FORMATS: Record<
   string,
   readonly [type: string, write: (event: StreamEvent, latest: string) => string]
 > = {
-  json: ['application/x-ndjson', (event) => `${JSON.stringify(event)}\n`],
+  json: ['application/x-ndjson', (event) => `${textOf(event)}\n`],
   raw: ['text/plain', ({ message = '' }) => `${message.replaceAll('\n', ' ')}\n`],
   sse: [
     'text/event-stream',
     (event, latest) =>
-      `${event.event.startsWith('message') ? '' : `event: ${event.event}\n`}id: ${latest}\ndata: ${JSON.stringify(event)}\n\n`
+      `${event.event.startsWith('message') ? '' : `event: ${event.event}\n`}id: ${latest}\ndata: ${textOf(event)}\n\n`
   ]
 }
 
@@ -298,7 +304,7 @@ export class Ntfy {
     answerPings(socket)
     try {
       await this.#stream(topics, parameters, gone.signal, async (event) => {
-        await new Promise<void>((resolve) => socket.send(JSON.stringify(event), () => resolve()))
+        await new Promise<void>((resolve) => socket.send(textOf(event), () => resolve()))
       })
       socket.close(1000)
     } catch (error) {
@@ -337,7 +343,7 @@ export class Ntfy {
     const position = () =>
       readers.flatMap(({ latest }) => latest || []).join(',') || idAt(Date.now())
     const sendEntry = async (topic: string, entry: Entry, isMissed = false) => {
-      const event = toEvent(topic, entry)
+      const event = events.getOrInsertComputed(entry, () => toEvent(topic, entry))
       // A message that was published without caching has no expiry, and goes only to those who were
       // connected.
       const isWithheld = isMissed && event.expires === undefined

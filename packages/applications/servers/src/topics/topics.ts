@@ -5,6 +5,7 @@ import type { Remote } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
 import { type ClassNode, Instances, oncePerKey } from '../common/front-end.ts'
 import { moveShelves, type ShelfNode } from '../old-data/topic-shelves.ts'
+import { Feeds } from './feeds.ts'
 import type Topic from './topic.ts'
 import type { Entry } from './topic.ts'
 
@@ -40,6 +41,7 @@ export class Topics {
   readonly #topics: Instances<Topic>
   readonly #node: ShelfNode
   readonly #once = oncePerKey()
+  readonly #feeds = new Feeds((name, signal) => this.#topics.watch<Entry[]>(name, 'recent', signal))
 
   constructor(node: ClassNode & ShelfNode) {
     this.#topics = new Instances(node, 'ntfy-topic', code)
@@ -73,15 +75,7 @@ export class Topics {
   async *read(name: string, since: Since, signal: AbortSignal): AsyncGenerator<News, void, void> {
     const topic = await this.#open(name)
     let position: string | undefined
-    for await (const { value: recent, error } of this.#topics.watch<Entry[]>(
-      name,
-      'recent',
-      signal
-    )) {
-      // After an error, a reader that has already begun keeps waiting for the network. A new reader
-      // gets the error, so that it can try another machine.
-      if (error !== undefined && position === undefined) throw error
-      if (error !== undefined) continue
+    for await (const recent of this.#feeds.follow(name, signal)) {
       let after: string = position ?? (await startOf(topic, since, recent))
       // The watch reports only the latest messages. If they do not reach back to `after`, the topic
       // is read page by page.
