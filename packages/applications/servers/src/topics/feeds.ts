@@ -30,7 +30,7 @@ export class Feeds {
 
   /**
    * Yields the topic's latest messages at once, and after each change, until the signal is aborted.
-   * A slow reader skips results, and delays no other. The second result may be older than the first.
+   * A slow reader skips results, and delays no other. The second result may predate the first.
    */
   async *follow(name: string, signal: AbortSignal): AsyncGenerator<readonly Entry[], void, void> {
     let wake = () => {}
@@ -69,8 +69,8 @@ export class Feeds {
     try {
       for await (const { value, error } of this.#watch(name, feed.stop.signal)) {
         if (feed.stop.signal.aborted) break
-        // After an error, readers that have already begun keep waiting for the network. A new reader
-        // gets the error, so that it can try another machine.
+        // After an error, readers that have already begun keep waiting for the network. A new
+        // reader gets the error, so that it can try another machine.
         if (error !== undefined && feed.recent === undefined) throw error
         if (error !== undefined) continue
         feed.recent = value

@@ -47,6 +47,8 @@ test('readers begin with a fresh result, and then share a watch until the last o
   await emit(0, 'result', { value: recent('d') })
   assert.equal(await second.next(), 'd')
   const third = await join('d')
+  const fourth = await join('d')
+  fourth.stop.abort()
   assert.deepEqual(running(), [0, 2])
   const last = second.next()
   await settled()
@@ -57,7 +59,7 @@ test('readers begin with a fresh result, and then share a watch until the last o
   assert.deepEqual(running(), [])
   await emit(0, 'result', { value: recent('e') })
   await join('f')
-  assert.deepEqual(running(), [4])
+  assert.deepEqual(running(), [5])
 })
 
 test('an outage fails only a new reader', async () => {
@@ -76,15 +78,17 @@ test('the end or failure of a watch reaches all its readers, and the next reader
   const { emit, join, running } = setUp()
   const pair = async () => {
     const readers = [await join('a'), await join('a')]
-    await readers[1]!.next()
-    return readers.map((reader) => reader.next())
+    return readers.map(({ results }) => Array.fromAsync(results))
   }
+  // This reader is slow, so it is still there when the next one comes.
+  const slow = await join('a')
   const ended = await pair()
   await emit(0, 'end')
-  assert.deepEqual(await Promise.all(ended), [undefined, undefined])
+  await Promise.all(ended)
   const error = new Error('the class is gone')
   const failed = (await pair()).map((next) => assert.rejects(next, error))
-  assert.deepEqual(running(), [2])
-  await emit(2, 'error', error)
+  assert.deepEqual(running(), [3])
+  await emit(3, 'error', error)
   await Promise.all(failed)
+  assert.equal(await slow.next(), undefined)
 })
