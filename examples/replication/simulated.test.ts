@@ -5,6 +5,7 @@ import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { createTestNetwork } from 'halley-dht/testing'
 
+// The object copies itself on a tick every ten minutes. So the tests wait 12 minutes for one tick.
 const code = await readFile(new URL('./replication.aso.js', import.meta.url), 'utf8')
 
 test('the object survives the loss of all its homes', async () => {

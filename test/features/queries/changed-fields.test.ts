@@ -1,5 +1,13 @@
 // Query functions while a deploy changes the fields of an index: they keep answering, and show
 // nothing that the new code hides (docs/build/indexes.md).
+//
+//   share        the percentage of the instances that a partial deploy upgrades
+//   sweep        the background job that upgrades stored instances after a deploy
+//   trial        a deploy's run of the upgrade on a sample of the instances
+//   listing      a node's scan of all instances, to compute the index from upgraded copies
+//   large class  one with so many instances that queries trust the trial, and check only the
+//                entries that they return. The tests lower that threshold, `LARGE_CLASS`
+//   provisional  a result that may miss instances
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { INDEX_LIMITS, type IndexQuery } from '@halley/class-model'
@@ -17,7 +25,12 @@ import { classCode } from '../../support/class-code.ts'
 
 const NOTES = 20
 
-/** The public notes are those whose field `hidden` is falsy. */
+/**
+ * The code of the class. Its query function `list` returns the public notes. A note with an odd
+ * rank is private.
+ * @param hidden the name of the field that marks a note as private
+ * @param members further members of the class
+ */
 const note = (hidden: string, members = '', index = `key: ['rank'], with: ['${hidden}']`) =>
   classCode(`import { count, indexes, query } from 'halley-dht/object'
   export default class Note {
@@ -42,9 +55,11 @@ const RENAMED = await note(
   }`
 )
 
+/** What `list` returns after `start`: the ranks 2, 4, … 20, each with these further fields. */
 const publicNotes = (fields: object) =>
   Array.from({ length: NOTES / 2 }, (_, at) => ({ rank: 2 * at + 2, ...fields }))
 
+/** Starts three nodes with the code FIRST, and the notes n0 to n19 with the ranks 1 to 20. */
 async function start(t: TestContext) {
   const network = await createTestNetwork({ nodes: 3, story: false })
   t.after(() => network.close())
@@ -60,6 +75,7 @@ async function start(t: TestContext) {
   return { network, node, other, deploy, list, swept }
 }
 
+/** Reads all pages of the index, last page first, and returns the ids in ascending order. */
 const idsOf = async (node: TestNode, limit: number, query: IndexQuery = {}) => {
   const ids: string[] = []
   for (let after: string | undefined; ;) {
@@ -105,6 +121,7 @@ test('a share shows what its onUpgrade does, however that is written', async (t)
   assert.deepEqual(await list(), publicNotes({ isPrivate: false }).slice(0, 2))
 })
 
+/** Its upgrade fails for the rank 2. Of the notes of `start`, that is n1. */
 const FAILS_ONCE = await note(
   'isPrivate',
   `onUpgrade() { if (this.rank === 2) throw new Error('no'); this.rank *= 100 }`
@@ -155,6 +172,8 @@ test('a large class is provisional after a rollback that some instances cannot t
     assert.equal((await node.classes.callQuery('note', 'list')).isProvisional, true, round)
 })
 
+// MARKED lets a test give a note a `fate`. The upgrade of FATED then fails, refuses, hides or moves
+// that note, and leaves the others unchanged.
 const MARKS = "fate = ''; mark(fate: string) { this.fate = fate }"
 const [MARKED, FATED] = await Promise.all([
   note('isPrivate', MARKS),
@@ -170,7 +189,10 @@ const [MARKED, FATED] = await Promise.all([
   )
 ])
 
-/** A large class, with a share whose trial has seen no change. */
+/**
+ * Starts a large class with FATED deployed to a share. No note has a fate yet, so the trial has
+ * found that the upgrade changes nothing. `mark` then makes that finding wrong.
+ */
 async function startLarge(t: TestContext) {
   const started = await start(t)
   const { node, deploy, swept } = started
@@ -185,6 +207,7 @@ async function startLarge(t: TestContext) {
 }
 
 const SHARE = 10
+/** The notes outside the share. They keep the earlier code, so queries upgrade copies of them. */
 const OUTSIDE = ALL.filter((id) => !isInShare(`note/${id}`, SHARE))
 /** The notes with an odd number are public. */
 const PUBLIC = ALL.filter((_, at) => at % 2 === 1)
@@ -224,6 +247,7 @@ test('a large class shows nothing that its upgrade hides, although the trial has
     items.map(({ id }) => id),
     shown.slice(0, 3)
   )
+  // A cursor with a dot asks for a live page: here, from the beginning up to `next`.
   const live = await node.classes.query('note', 'all', {
     ...ONLY_PUBLIC,
     limit: 3,
@@ -331,12 +355,14 @@ test('a checked page keeps its order if an upgrade or a call moves an entry', as
   const moved = OUTSIDE[5] as string
   const at = ALL.indexOf(moved)
   await mark('move', moved)
+  // The upgrade lowers the rank by 2.5, which moves the note two places forward.
   const order = ALL.toSpliced(at, 1).toSpliced(at - 2, 0, moved)
   assert.deepEqual(await idsOf(node, 100), order)
   assert.deepEqual(await node.classes.query('note', 'all', { where: { rank: at + 1 } }), {
     items: []
   })
 
+  // A call changes the last note after the groups have answered, and before the page is checked.
   const { entriesOf } = IndexCopies.prototype
   const { mock } = t.mock.method(IndexCopies.prototype, 'entriesOf')
   mock.mockImplementationOnce(async function (this: IndexCopies, ...args) {
@@ -357,6 +383,7 @@ test('the cursor of a page that ends among hidden entries does not show them', a
   const where = { rank: { in: OUTSIDE.map((id) => ALL.indexOf(id) + 1) } }
   const { next, ...page } = await node.classes.query('note', 'all', { where, limit: 1 })
   assert.deepEqual(page, { items: [], isPartial: true, unindexed: 3 })
+  // The prefix `s` marks a sealed (encrypted) cursor.
   assert.match(next ?? '', /^s/)
   await assert.rejects(node.classes.query('note', 'all', { where, ...ONLY_PUBLIC, after: next }), {
     code: 'REQUEST_INVALID'
@@ -372,6 +399,7 @@ test('checks cost a page, and nothing without an onUpgrade or an outdated instan
   const { mock } = t.mock.method(IndexCopies.prototype, 'entriesOf')
   const fetched = () => mock.calls.flatMap((call) => call.arguments[1]).length
   await node.classes.query('note', 'all', { ...ONLY_PUBLIC, limit: 3 })
+  // The page's 3 items, and one more that shows whether another page follows.
   assert.equal(fetched(), 4)
   await deploy(FATED)
   await swept()
@@ -381,6 +409,7 @@ test('checks cost a page, and nothing without an onUpgrade or an outdated instan
   assert.equal(fetched(), 4)
 })
 
+// The catalog names at most 20 failures (MAX_REPORTED_FAILURES). Here, 26 upgrades fail.
 test('a large class answers without more failed upgrades than the catalog names', async (t) => {
   const { node, deploy, swept } = await start(t)
   await Promise.all(
@@ -392,9 +421,11 @@ test('a large class answers without more failed upgrades than the catalog names'
   assert.deepEqual(await idsOf(node, 100), ALL.toSpliced(1, 1))
   await node.classes.call('note', 'm0', 'save', [1])
   await node.classes.call('note', 'm0', 'save', [1])
+  // m0 has joined the index. n1 and the other 24 added notes still fail.
   assert.deepEqual(await node.classes.countEntries('note', 'all'), { count: NOTES, unindexed: 25 })
 })
 
+/** Another class, whose query function passes on the result of the notes' `list`. */
 const READER = await classCode(`import { comet, indexes } from 'halley-dht/object'
   export default class Reader {
     static indexes = indexes({ all: { key: ['rank'] } })
@@ -459,6 +490,7 @@ test('a read of a method that only a share has runs on an upgraded copy, also in
   for (const watch of [query, method]) await watch.next()
   await node.classes.call('note', outside, 'save', [77])
   await network.advance('1s')
+  // The watches see the upgraded copy (77 × 100). The stored instance keeps its rank.
   for (const watch of [query, method]) assert.equal((await watch.next()).value?.value, 7_700)
   assert.equal((await node.classes.call('note', outside, 'early')).value, 77)
 })
@@ -511,6 +543,7 @@ test('a node that has missed the rename reads no upgraded instance, and what it 
   const { network, node, other, deploy, list, swept } = await start(t)
   await list(other)
   const before = (await node.classes.list())[0]
+  // The class's entry in the catalog before the rename. The mock below serves it afterwards.
   const stale = { ...before, failures: [] } as unknown as ReturnType<Catalog['find']>
   await deploy(RENAMED)
   await swept()

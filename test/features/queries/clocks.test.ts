@@ -48,9 +48,12 @@ for (const clockAheadMs of [HOUR, 20_000, -HOUR])
 
 test('neither slow replies nor a clock that leaps move the time', () => {
   const clocks = new PeerClocks(() => {})
+  // The arguments are the monotonic time and the wall time. The wall clock starts at one hour.
   clocks.check(0, HOUR)
+  // Each peer's reading lies within its round trip of a second, so it agrees with this clock.
   for (const peer of ['a', 'b'])
     clocks.heard(peer, { wall: HOUR + 900, askedAt: 0, heardAt: 1_000 })
   assert.equal(clocks.majorityTime(1_000, HOUR + 1_000), HOUR + 1_000)
+  // The wall clock leaps by about an hour, while only a second passes.
   assert.ok(Math.abs(clocks.majorityTime(2_000, 2 * HOUR) - (HOUR + 2_000)) <= 500)
 })

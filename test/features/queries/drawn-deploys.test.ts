@@ -1,6 +1,9 @@
-// Draws deploys, shares and rollbacks that add, rename, convert and remove indexed fields, with
-// calls, imports, crashes and partitions in between. Every edition of the class lists the same
-// thing, so each result of a query, called or watched, must be that list or an error.
+// A random test of queries during deploys. It picks deploys, shares and rollbacks that add, rename,
+// convert and remove indexed fields, with calls, imports, crashes and partitions in between. In
+// every edition of the class, `list` returns the prices of the public lots in euros. So each result
+// of a query, called or watched, must be that list or an error.
+//
+// The last two tests inject a bug into the nodes, to prove that this test would notice it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng, type Prng } from '@halley/basics'
@@ -65,8 +68,9 @@ const CODES = await Promise.all(EDITIONS.map((edition) => classCode(sourceOf(edi
 const [FIRST_LOTS, STEPS] = [24, 14]
 
 /**
- * The lot with the number n costs n euros, and is private if n is odd. Returns the wrong results,
- * and what has happened.
+ * Runs one random history. The lot with the number n costs n euros, and is private if n is odd.
+ * Returns the wrong results (`faults`), and the kinds of changes and errors that occurred (`seen`).
+ * @param mayMiss whether a result may lack lots, as a provisional one does
  */
 async function simulate(
   seed: number,
@@ -90,6 +94,9 @@ async function simulate(
       .call('lot', `l${euros}`, 'save', [euros])
       .then(() => saved.push(euros), noted)
   }
+  /**
+   * A right list is ascending, has only public lots, and has all that were saved before the query.
+   */
   const check = (list: number[], savedBefore: readonly number[]): void => {
     const isRight =
       list.every((euros, at) => euros % 2 === 0 && euros <= lots && euros > (list[at - 1] ?? 0)) &&

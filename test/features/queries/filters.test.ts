@@ -1,4 +1,5 @@
-// Filters and lists of values in the test network, compared with a plain model.
+// Tests the `filter` of a query, and lists of values (`in`) in its `where`. Results are compared
+// with the same selection in plain JavaScript. Invalid conditions must be refused.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng } from '@halley/basics'
@@ -49,8 +50,10 @@ interface Issue {
   readonly owner?: string
 }
 
+/** In the order of the index. */
 const TEAMS = ['a', 'ab', 'b', 'c', 'é']
 
+/** Each filter, with a predicate that selects the same issues. */
 const FILTERS: [IndexFilter | undefined, (issue: Issue) => boolean][] = [
   [undefined, () => true],
   [{}, () => true],
@@ -194,6 +197,7 @@ test('filters and lists', async (t) => {
         code: 'REQUEST_INVALID',
         message
       })
+    // The five ranges of `careless`. The caller has no user, so four of them contain `undefined`.
     for (const at of numbers(5))
       await assert.rejects(b.classes.callQuery('issue', 'careless', [at]), {
         code: 'REQUEST_INVALID',
@@ -206,6 +210,7 @@ test('filters and lists', async (t) => {
     async () => {
       await set('first', { owner: 'ann', marks: ['a'] })
       await set('last', { owner: 'ann', marks: ['x', 'y', 'z'] })
+      // Bob's 10,000 entries sort between Ann's "a" and "x". One query may scan only that many.
       const marks = Array.from({ length: 1_000 }, (_, at) => `secret${at}`)
       for (let at = 0; at < 10; at++) await set(`hidden${at}`, { owner: 'bob', marks })
       const mine = async (node: TestNode, after?: string) => {

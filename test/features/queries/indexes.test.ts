@@ -1,4 +1,5 @@
-// The indexes of classes in a simulated network, compared with what the instances hold.
+// Tests the indexes of classes in the test network: queries, counts and cursors, values that an
+// index cannot hold, and how an index follows calls, deploys and faults.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng } from '@halley/basics'
@@ -15,6 +16,7 @@ const INDEXES = `
   price: { where: 'open', key: ['seller', 'price'], with: ['title'] },
   tags: { key: ['tags'] }`
 
+/** The code of a class with these index definitions, or none for '', and `more` members. */
 const lot = (indexes: string, more = '') =>
   classCode(`import { comet, indexes } from 'halley-dht/object'
   export default class Lot {
@@ -32,6 +34,9 @@ const lot = (indexes: string, more = '') =>
     ${more}
   }`)
 
+/**
+ * Starts a network with the class `lot`. Calls go through the node `a`, and queries through `b`.
+ */
 async function start(indexes = INDEXES, options: TestNetworkOptions = {}) {
   const network = await createTestNetwork({ nodes: 3, story: false, ...options })
   const [a, b] = network.nodes as [TestNode, TestNode]
@@ -41,6 +46,7 @@ async function start(indexes = INDEXES, options: TestNetworkOptions = {}) {
   const call = async (id: string, method: string, ...args: Value[]) =>
     (await a.classes.call('lot', id, method, args)).value
   const set = (id: string, fields: Value) => call(id, 'set', fields)
+  /** The ids on all pages of a query. Every page but the last must be full. */
   const ids = async (index: string, query: IndexQuery = {}, node = b) => {
     const found: string[] = []
     for (let after: string | undefined; ;) {
@@ -51,6 +57,7 @@ async function start(indexes = INDEXES, options: TestNetworkOptions = {}) {
       after = next
     }
   }
+  /** Creates the lots l0, l1, …, whose price is their number. */
   const fill = (length: number) =>
     Promise.all(Array.from({ length }, (_, at) => set(`l${at}`, { price: at, title: `lot ${at}` })))
   return { network, a, b, deploy, call, set, ids, fill, [Symbol.asyncDispose]: network.close }
@@ -215,6 +222,7 @@ test('a cursor serves any query in its order, but a live page refuses borders th
   assert.equal((await page({ where, after: plain, reverse: true })).items[0]?.id, 'l0')
   assert.equal((await page({ after: plain })).items[0]?.id, 'l2')
   const { next: first } = await page({ where })
+  // A live page's cursor is its two borders, joined by a dot. This page is after l0, up to l1.
   const after = `${first}.${plain}`
   assert.equal(
     (await page({ where: { ...where, price: { gte: 0.5 } }, after, limit: 5 })).items[0]?.id,
@@ -241,6 +249,7 @@ test('a value of the wrong type is reported, and is on no page and in no count',
   await world.deploy(`${INDEXES}, best: { key: ['price'] }`)
   const { classes } = world.b
   const top = await classes.query('lot', 'best', { reverse: true, limit: 2 })
+  // `best` lacks the two lots with a wrong price. `price` also lacks the one with a wrong seller.
   assert.deepEqual([top.items.map(({ id }) => id), top.unindexed], [['l3', 'l2'], 2])
   assert.deepEqual(await world.ids('price', { limit: 1 }), upTo(4))
   assert.deepEqual(await world.ids('price', { limit: 3, reverse: true }), upTo(4).reverse())
@@ -307,6 +316,7 @@ test('an index follows upgrades, failed upgrades, imports and the end of a lifet
     `onUpgrade() { this.price = -this.price; if (this.price === -2) throw new Error('no') }`
   )
   await world.network.until(async () => (await world.a.classes.status('lot')).state === 'current')
+  // The upgrade negates the prices, which reverses the order. It fails for l2.
   assert.deepEqual(await world.ids('price'), ['l3', 'l1', 'l0'])
   assert.equal(await world.b.classes.count('lot', 'tags'), 0)
   await world.set('l2', { price: -2 })
@@ -348,6 +358,7 @@ test('a watcher hears of changes of its index, and of no others', async () => {
   await world.fill(3)
   let notices = 0
   const stop = world.b.classes.watchIndex('lot', 'price', () => notices++)
+  /** The number of notices that an action causes. */
   const after = async (action: () => unknown) => {
     notices = 0
     await action()

@@ -1,6 +1,9 @@
-// The live pages of `usePaginatedQuery`, compared with a plain model. The pages and cursors are a
-// node's real ones. The groups are a sorted list, and the watches report in a drawn order. Set
-// SEEDS for a wider search.
+// Tests `PagedList`, the list behind `usePaginatedQuery`. It must show each item exactly once while
+// items are added, removed, and moved from one page to another.
+//
+// The pages and cursors come from the node's real `readPage`. The index behind it is a fake in
+// memory, and the test decides when each page's watch reports. The first test is random: set SEEDS
+// (default 12) for a wider search.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as settled } from 'node:timers/promises'
@@ -25,9 +28,15 @@ const indexer = new Indexer(definition)
 
 type Fields = { team: string; rank: number; open: boolean }
 
+/**
+ * Starts a list of the results of `query`, over an empty index. Returns the `world`, through which
+ * a test changes the index and sees the list. A change reaches the list only when a watch reports.
+ */
 function start(t: TestContext, query: IndexQuery) {
+  // The items by id: their fields, and their index entries as [position, value].
   const model = new Map<string, Fields>()
   const entries = new Map<string, [string, Uint8Array]>()
+  // Stands in for the Raft groups: answers with the sorted entries of the requested ranges.
   const index: IndexSource = {
     ...{ className: 'issue', index: 'ranked', secret: async () => 'secret' },
     async read(questionFor) {
@@ -48,6 +57,7 @@ function start(t: TestContext, query: IndexQuery) {
       return { definition, answer, missing: {} }
     }
   }
+  // One function for each open watch. It reads the watch's page, and reports it if it has changed.
   const watches = new Set<() => Promise<void>>()
   const source: PageSource<IndexItem> = (after, show) => {
     let last: string | undefined
@@ -78,13 +88,19 @@ function start(t: TestContext, query: IndexQuery) {
       query,
       model,
       watches,
+      /** While a test sets this, every watch reports it in place of a new page. */
       refusal: undefined as Error | undefined,
+      /** A test may replace this. It is called with the ids each time that the list is shown. */
       check: (_: string[]) => {}
     },
+    /** What the list has shown last. */
     state: undefined as unknown as LivePages<IndexItem>,
+    /** Flags that a test wants added to every report. */
     marks: {} as { isProvisional?: true },
+    /** Makes the latest watch drop its value, as a change of user does. `source` replaces it. */
     signOut() {},
     ids: () => world.state.items.map(({ id }) => id),
+    /** Adds or changes an item. Without `fields`, deletes it. */
     set(id: string, fields?: Fields) {
       model.delete(id)
       entries.delete(id)
@@ -96,10 +112,12 @@ function start(t: TestContext, query: IndexQuery) {
       for (let rank = from; rank < to; rank++)
         world.set(`i${rank}`, { team: 'a', rank, open: true })
     },
+    /** Lets 100 ms pass. After that time, the list rereads its pages to confirm a move. */
     async tick() {
       t.mock.timers.tick(100)
       await settled()
     },
+    /** Lets all watches report, in several rounds, because a report may start new watches. */
     async settle() {
       for (let round = 0; round < 5; round++) {
         for (const report of watches) await report()
@@ -137,6 +155,7 @@ test('the pages have every item exactly once, while items are added, removed and
       rank: prng.below(10),
       open: prng.chance(0.8)
     })
+    // The ids that the query selects, sorted by team, rank and id.
     const expected = () => {
       const ids = [...world.model]
         .filter(([, { team, open }]) => !(hasList && team === 'b') && !(hasFilter && !open))
@@ -154,6 +173,7 @@ test('the pages have every item exactly once, while items are added, removed and
       for (const id of changed) world.set(id, prng.chance(0.2) ? undefined : draw())
       const renders: string[][] = []
       world.check = (ids) => renders.push(ids)
+      // The watches report in a random order, so a moving item may be on two pages or on none.
       for (let turn = 0; turn < 6; turn++) {
         await prng.pick([...world.watches])()
         if (prng.chance(0.3)) await world.tick()
@@ -182,13 +202,17 @@ test('a list stays bounded: empty pages are joined, and a flood of items is not 
   await world.settle()
   world.fill(0, 100)
   await world.settle()
+  // A live page that outgrows its limit of 4 is halved. The rest is left for `loadMore`.
   assert.deepEqual([world.ids(), world.state.hasMore], [['i0', 'i1'], true])
   await world.loadMore()
   await world.loadMore()
   assert.equal(world.watches.size, 3)
+  // The pages are i0 to i1, i2 to i5, and i6 to i9. This empties the first two.
   for (let rank = 0; rank < 6; rank++) world.set(`i${rank}`)
   await world.settle()
   assert.deepEqual([world.ids(), world.watches.size], [['i6', 'i7', 'i8', 'i9'], 1])
+  // 100 items arrive in front. The page is split again and again, into pages of 2 items, until the
+  // list ends after MAX_SPLITS (20). That leaves 21 pages, with the 42 items from i-100 to i-59.
   world.fill(-100, 0)
   await world.settle()
   assert.deepEqual(
@@ -205,6 +229,7 @@ test('the last item of a page stays while it moves to the only other page', asyn
   await world.loadMore()
   world.set('i2', { team: 'a', rank: -1, open: true })
   world.check = (ids) => assert.deepEqual(ids.toSorted(), ['i0', 'i1', 'i2'])
+  // The second page reports first, so for a moment no page has i2.
   await [...world.watches][1]!()
   await world.settle()
   assert.deepEqual(world.ids(), ['i2', 'i0', 'i1'])
@@ -242,6 +267,7 @@ test('a refusal hides the items, an outage keeps them, and outdated cursors begi
     await world.settle()
     assert.deepEqual([world.state.error, world.ids().length], [refusal, length])
   }
+  // The list's cursors lie outside this query, so `readPage` refuses them.
   world.query = { where: { team: 'b' } }
   world.check = () => assert.equal(world.state.error, undefined)
   await world.settle()

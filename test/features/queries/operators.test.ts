@@ -38,6 +38,8 @@ test('operators', async (t) => {
   const tickets = node.queries<Record<string, (argument?: Value) => Promise<unknown>>>('ticket')
 
   await t.test('count where the source spells them', async () => {
+    // How many of the codes a, b and c each range in `spelled` selects. One without bounds has
+    // all 3.
     assert.deepEqual(await tickets.spelled!(), [2, 1, 1, 3, 1, 3, 1, 3])
     assert.deepEqual([await tickets.equal!('a'), await tickets.other!('a')], [1, 2])
     assert.equal(await tickets.filtered!({ code: 'a' }), 1)

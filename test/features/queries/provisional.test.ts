@@ -1,4 +1,6 @@
-// A provisional result is marked, or fails (docs/build/indexes.md).
+// A query's result is "provisional" if it may miss instances, for example because most upgrades
+// fail. A caller must never take it for complete: either the result carries `isProvisional`, or the
+// call fails with INDEX_BUILDING (docs/build/indexes.md).
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
@@ -9,6 +11,10 @@ import { COPIED_ROWS } from '../../../packages/ordered/classes/src/dry-run/upgra
 import { type Bundles, RECORDING } from '../../releases/released/programs/meanings.ts'
 import { classCode } from '../../support/class-code.ts'
 
+/**
+ * The query functions from `ids` to `ignoring`, and `find`, drop the flag `isProvisional`. The
+ * others pass it on or act on it.
+ */
 const post = (members = '') =>
   classCode(`import { count, indexes, query, Refusal } from 'halley-dht/object'
   export default class Post {
@@ -27,6 +33,7 @@ const post = (members = '') =>
     ${members}
   }`)
 
+/** Calls the posts' query functions from another class. */
 const READER = `import { comet, indexes } from 'halley-dht/object'
   export default class Reader {
     rank = 0
@@ -42,6 +49,7 @@ test('a call that gives only a value fails, unless the value shows that it is pr
   await node.classes.deploy('reader', { code: await classCode(READER) })
   await node.classes.deploy('post', { code: await post() })
   for (const rank of [1, 2, 3]) await node.classes.call('post', `p${rank}`, 'save', [rank])
+  // The upgrade fails for p2 and p3, which makes the results provisional.
   await node.classes.deploy('post', {
     code: await post("onUpgrade() { if (this.rank > 1) throw new Error('no') }")
   })
@@ -92,6 +100,8 @@ test('a result is provisional if an instance has too many rows for a copy', asyn
 for (const isLarge of [false, true])
   test(`a query of stored code that omits nothing has all instances of a ${isLarge ? 'large' : 'small'} class whose failing upgrade writes no indexed field`, async (t) => {
     if (isLarge) t.mock.property(LARGE_CLASS, 'instances', 1)
+    // Code as an earlier compiler has bundled it. The upgrade of `failingElsewhere` fails for p1
+    // and p2, and writes only a field that no index has.
     const [old]: [Bundles] = JSON.parse(gunzipSync(readFileSync(RECORDING)).toString())
     await using network = await createTestNetwork({ nodes: 3, story: false })
     const node = network.nodes[0]!

@@ -28,6 +28,9 @@ import { LIMIT_MS, until } from '../../support/wait.ts'
 /** What the page of the test has. */
 declare const client: Client
 
+/**
+ * Each line has a right and a token. `page` and `stranger` are visitors, who may call one class.
+ */
 const TOKENS = 'call:lot page\ncall:other stranger\nwrite writer\noperate operator\n'
 
 test('queries', async (t) => {
@@ -51,6 +54,7 @@ test('queries', async (t) => {
     t.after(() => client.close())
     return client
   }
+  /** Sends a request as `curl -d` does. Returns the body, or the status and code of an error. */
   const curl = async (request: string, token: string, body?: string, headers = {}) => {
     const [method = '', path = ''] = request.split(' ')
     const form = body !== undefined && { 'content-type': 'application/x-www-form-urlencoded' }
@@ -66,6 +70,8 @@ test('queries', async (t) => {
   const lot = (user: string, id: string) =>
     nodes.at('b').object<Lot>('lot', id, { actAs: { user } })
   const ends = [1, 2].map((days) => new Date(Date.now() + days * 86_400_000)) as [Date, Date]
+  // The subtests share these lots, and each sees the bids of the earlier ones. The terminal escape
+  // in the clock's title and the user "12", who looks like a number, are for the commands.
   await lot('sam', 'vase').offer('a vase', 10, ends[0])
   await lot('sam', 'clock').offer('a \u001b[31mclock', 10, ends[1])
   await lot('12', 'vase').bid(11)
@@ -189,6 +195,7 @@ test('queries', async (t) => {
     )
     assert.match(rest.out, /price\n *clock .*"a \\u001b\[31mclock"/)
     assert.equal(
+      // One line for each bid so far: two on the vase, and two on the clock.
       (await halley('index', 'lot', 'bids', '--all', '--limit', '1', '--json')).out
         .trim()
         .split('\n').length,

@@ -7,6 +7,10 @@ import { HalleyError } from 'halley'
 import { Indexes } from '../../../packages/ordered/classes/src/classes/indexes.ts'
 import { classCode } from '../../support/class-code.ts'
 
+/**
+ * The static async methods are the query functions. `top` logs each of its runs, so that a test can
+ * count them. `who` reads the caller in the given way, and `misbehave` fails in the given way.
+ */
 const SOURCE = `import { comet, count, indexes, query, Refusal } from 'halley-dht/object'
 const scores = async () => (await query(Player, 'best', { reverse: true, limit: 3 })).items.map(({ fields }) => fields.score)
 export default class Player {
@@ -64,6 +68,10 @@ export default class Player {
 
 const code = await classCode(SOURCE)
 
+/**
+ * Starts three nodes, and the players a, b and c with the scores 10, 30 and 20. Each player is
+ * owned by the user of the same name.
+ */
 async function start(t: TestContext) {
   const network = await createTestNetwork({ nodes: 3, story: false })
   t.after(() => network.close())
@@ -76,6 +84,7 @@ async function start(t: TestContext) {
 
 type Watch = ReturnType<TestNode['classes']['watchQuery']>
 
+/** The next value of a watch, or the code of its error. */
 async function next(watch: Watch): Promise<unknown> {
   const { value, error } = (await watch.next()).value ?? assert.fail('the watch has ended')
   return error?.code ?? value
@@ -159,6 +168,7 @@ test('a watch follows changes, the clock and deploys, reports a partition, and e
   assert.deepEqual([await next(top), await next(running)], [[30, 20, 10], 0])
   await set('d', 40, network.time + 10_000)
   assert.deepEqual([await next(top), await next(running)], [[40, 30, 20], 1])
+  // Nothing is written: the result changes because d's `until` passes.
   assert.equal(await next(running), 0)
   await running.return()
 
@@ -214,6 +224,7 @@ test('a thousand users share each run, and a busy index makes four a second at m
     await set('a', score)
     await network.advance(20)
   }
+  // Two seconds at four runs a second, and one at the start. The first 2 runs were counted above.
   assert.ok(runs() - 2 >= 4 && runs() - 2 <= 9, `${runs() - 2} runs`)
   await Promise.all(watches.map((watch) => watch.return()))
 })
@@ -278,6 +289,7 @@ test('no watcher gets the result of another, however the function asks who calls
     {}
   ]
   const users = ['a', 'a', 'b', null]
+  // For each way to ask, the results of the four callers.
   const expected = {
     user: users,
     copy: users,
@@ -329,6 +341,7 @@ test('a workflow queries in steps, which wait for an unreachable group, and whos
     [99, 30, 20],
     ['NOT_YOURS', 'ARGUMENTS_INVALID', 'METHOD_UNKNOWN', 'VALUE_TOO_LARGE', 'CLASS_UNKNOWN']
   ])
+  // The last `top` and its retry. The replay after the restart has repeated no earlier query.
   assert.equal(mock.callCount(), 2)
   assert.equal((await node.classes.status('player')).instances, 3)
 })

@@ -1,4 +1,5 @@
-// Unique indexes in the test network. The simulator tries them under faults
+// Tests unique indexes in the test network: at most one instance can take a key, and a call that
+// tries to take it too fails with UNIQUE_TAKEN. The simulator tests them under faults
 // (packages/measuring/simulator/src/ordered/signups.ts).
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
@@ -11,6 +12,7 @@ import { classCode } from '../../support/class-code.ts'
 const PLAIN = "byEmail: { key: ['email'] }"
 const UNIQUE = "byEmail: { key: ['email'], unique: true }"
 
+/** The code of a class with these index definitions, or none for '', and `more` members. */
 const user = (indexes: string, more = '') =>
   classCode(`import { comet, indexes, Room } from 'halley-dht/object'
   export default class User extends Room {
@@ -236,6 +238,7 @@ test('duplicates from older data, upgrades and imports are named, and keep worki
     instances += page.duplicates?.[0]?.instances ?? 0
     next = page.next
   }
+  // The dry run counts those that would have the key of an earlier instance: one each for x and y.
   assert.equal(instances, 2)
 
   await deploy(UNIQUE, lowering)

@@ -11,6 +11,7 @@ import { createNode } from 'halley'
 import { forReleaseIf } from '../../../../test/support/release.ts'
 import { createClient, type HalleyError } from '../src/index.ts'
 
+/** An object that records the name of each write, so that a duplicate shows. */
 const LEDGER = 'export default { made: [], onUpdate(name) { this.made.push(name) } }'
 
 /** The generator of Park and Miller. */
@@ -92,6 +93,7 @@ for (const seed of [1, 2, 3])
         }
       }
       const writers = Array.from({ length: 8 }, (_, writer) => write(writer))
+      // The client is closed while the other writers may still have requests in flight.
       await Promise.all(writers.slice(0, 2))
       client.close()
       await Promise.all(writers)

@@ -16,6 +16,7 @@ import { Nodes } from '../../../../test/support/ordered-nodes.ts'
 import { LIMIT_MS, until } from '../../../../test/support/wait.ts'
 import { type ClientOptions, createClient, createUser, type Remote } from '../src/index.ts'
 
+/** `add` returns the new count and its argument. `next` waits for the reply of the next `add`. */
 const source = (members = '') => `export default class Log {
   count = 0
   waiting = []
@@ -84,11 +85,15 @@ test('the order of calls', async (t) => {
   await using provider = await IdentityProvider.start()
   await using nodes = new Nodes(provider.options)
   await nodes.start('abc')
+  // The same class in both kinds: with `onMerge`, it is always-writable.
   await nodes.at('a').classes.deploy('ordered', { code: await classCode(source()) })
   await nodes.at('a').classes.deploy('merging', { code: await classCode(source(MERGING)) })
   await nodes.whole()
 
-  /** @param before runs before each call, which fails if it does */
+  /**
+   * Starts a gateway for the named node, and returns its URL.
+   * @param before runs before each call. It can delay the call, or fail it by throwing
+   */
   const serve = async (t: TestContext, name: string, before?: () => Promise<unknown>) => {
     const node = nodes.at(name)
     const call: Classes['call'] = async (...given) => {
@@ -153,6 +158,7 @@ test('the order of calls', async (t) => {
 
     await t.test(`${name}: when the answers to many calls are lost`, async (t) => {
       let answers = 0
+      // The answers 3 to 20 are dropped, and then the connection breaks.
       const answer = (near: WebSocket) => {
         if (++answers === 20) near.terminate()
         return answers < 3 || answers > 20
@@ -195,6 +201,7 @@ test('the order of calls', async (t) => {
       const results = [{ jwt }, {}, {}].map((options) =>
         node.object<Log>(name, 'jwt', options).add(echo.n++ && echo)
       )
+      // Each call has the argument as it was when the call was made, although `echo` changes later.
       assert.deepEqual(await Promise.all(results), [
         [1, 0],
         [2, { n: 2 }],
@@ -263,6 +270,7 @@ test('the order of calls', async (t) => {
       await checkOrder(client.object('ordered', 'numbered'), 20)
       assert.equal(new Set(numbers().map(({ number }) => number)).size, 20)
       await client.object<Log>('ordered', 'first').add()
+      // The mark says that the client has finished with all lower numbers: those of the 20 calls.
       assert.equal(numbers()[0]?.mark, 20)
       await client.object<Log>('merging', 'first').add()
       await client.object<Log>('merging', 'first').add()
@@ -301,6 +309,7 @@ test('the order of calls', async (t) => {
       'hangs'
     )
     await checkOrder(log).finally(resumed.resolve)
+    // 25 of the 40 calls of `checkOrder` add. None has run a second time.
     assert.deepEqual(await log.add(), [26, null])
   })
 

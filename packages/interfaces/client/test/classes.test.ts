@@ -1,5 +1,7 @@
-// Classes of both kinds, through the client and by HTTP: four real nodes with N=3, tokens, an
-// identity provider, and a proxy in front of each node.
+// Tests calls and watches of class instances, through the client and by HTTP: arguments, users,
+// errors, rights, limits and failover. The class is deployed twice: as `ordered`, and as `merging`,
+// which is always-writable. There are four real nodes with N=3, tokens, an identity provider, and a
+// proxy in front of each node.
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
@@ -20,6 +22,10 @@ import {
 import { prove } from '../src/user.ts'
 import { type Proxy as FaultyProxy, startProxy } from './proxy.ts'
 
+/**
+ * `next` waits for the reply of the next `add`. `even` throws while the count is odd, with a code
+ * that Halley also uses.
+ */
 const source = (members = '') => `export default class Counter {
   count = 0
   waiting = []
@@ -55,8 +61,10 @@ interface Counter {
   secret(): number
 }
 
+/** Each line has a right and a token. `page` is a visitor, who may only call these classes. */
 const TOKENS = 'call:ordered,merging,absent page\nread reader\nwrite writer\noperate operator\n'
 
+/** Waits until a watch shows this value. */
 async function reaches(results: AsyncGenerator<Watched<number>>, value: number): Promise<void> {
   for (;;) {
     const next = await results.next()
@@ -66,8 +74,8 @@ async function reaches(results: AsyncGenerator<Watched<number>>, value: number):
 }
 
 /**
- * On busy cores, a client may leave a node that is slow to answer its ping. It then reports
- * TIMEOUT, which is not the node's verdict.
+ * The error with which the node refuses `attempt`. A TIMEOUT is retried: on busy cores, a client
+ * may leave a node that is slow to answer its ping, and that is not the node's verdict.
  */
 function refusalOf(attempt: () => Promise<unknown>): Promise<HalleyError> {
   return until(() =>
@@ -183,6 +191,7 @@ test('classes', async (t) => {
         await refusal(`POST /${name}/other/add`, 'page', '[1]', headers),
         '403 PROOF_INVALID'
       )
+      // The same proof adds only once, even with another idempotency key.
       for (const id of ['1', '2'])
         assert.equal(
           (
@@ -389,6 +398,8 @@ test('classes', async (t) => {
       await as('ann')
     ])
       values.push((await add(id, headers)).json.value)
+    // The two requests without a user count as one, whatever their address. Ann and Bob each get a
+    // run of their own, and Ann's repeat gets her first answer.
     assert.deepEqual(values, [1, 1, 2, 3, 2])
   })
 
@@ -447,6 +458,7 @@ test('classes', async (t) => {
       10
     )
     assert.equal(
+      // The two deploys, and the rollback, which is a version of its own.
       (await curl('POST /other/rollback', 'operator', '{}', JSON_BODY)).json.versions.length,
       3
     )
@@ -526,6 +538,7 @@ test('classes', async (t) => {
       await serve(leader)
       const restarted = connect(t, { nodes: urlOf(leader) })
       assert.equal(await restarted.object<Counter>('ordered', 'survivor').add(), 41)
+      // The 7 is from the subtest in which a call waits for a later reply.
       assert.equal(await eventually(() => restarted.object<Counter>('merging', 'later').read()), 7)
       await reaches(results, 41)
     }

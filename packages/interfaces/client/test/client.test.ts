@@ -1,4 +1,5 @@
-// The client, against a real node, and against gateways that fail.
+// Tests the client's methods for single objects against one real node: get, put, set, update,
+// deploy and delete, and the checks of keys, sizes and options.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
@@ -189,6 +190,7 @@ test('an update gives the result of its function to onUpdate', async (t) => {
     await space.put('listener', { code })
     for (const step of [10, 20]) await space.update<number>('listener', (count = 0) => count + step)
     const { value } = await direct.deploy('listener', { code: 'export default {}', dryRun: true })
+    // The function gets the result of `onGet`, the length of `seen`: 0 + 10, and then 1 + 20.
     assert.deepEqual(value, { seen: [10, 21] })
   }
 })

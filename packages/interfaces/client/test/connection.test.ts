@@ -22,9 +22,11 @@ interface Message {
   readonly cancel?: number
 }
 
+/** Short versions of `TIMEOUTS`, in milliseconds. */
 const QUICK = { tick: 5, connect: 200, silent: 50, pong: 100 }
 const GET = { method: 'GET', path: '/v1/objects/k' } as const
 const PUT = { method: 'PUT', path: '/v1/objects/k', body: { value: 1 } } as const
+// The options of a request that must not be repeated after a lost answer, and of one that may be.
 const ONCE = { isRepeatable: false, timeoutMs: 5_000, signal: undefined }
 const AGAIN = { ...ONCE, isRepeatable: true }
 
@@ -151,6 +153,7 @@ test('a watcher leaves a node that hangs within five seconds, and not one whose 
       link.check(steadyMs(), TIMEOUTS)
     }
   }
+  // A piece that begins with "+" is continued, and "=" begins the last. A bare "+" shows progress.
   for (const piece of [
     '+',
     `+${answer.slice(0, 9)}`,
@@ -294,6 +297,7 @@ test('many requests are sent a part at a time', async (t) => {
     Array.from({ length: 2_000 }, () => connection.ask(GET, AGAIN))
   )
   assert.equal(replies.length, 2_000)
+  // MAX_IN_FLIGHT in src/connection.ts.
   assert.ok(max <= 256, `${max} at once`)
 })
 

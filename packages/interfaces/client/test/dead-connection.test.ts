@@ -1,5 +1,9 @@
-// A connection falls silent, as when a router forgets it. The proxy behind that router speaks
-// HTTP/2, and takes WebSockets over it (RFC 8441), as HAProxy does.
+// Tests that the client replaces a connection that has fallen silent, as when a router forgets it.
+//
+//   client → router → proxy → node
+//
+// The proxy speaks HTTP/2, and takes WebSockets over it (RFC 8441), as HAProxy does. So a new
+// WebSocket could end up on the same dead TCP connection, which the client must avoid.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'

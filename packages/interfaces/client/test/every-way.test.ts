@@ -23,6 +23,7 @@ const CODE = `export default {
   onDelete({ user = 'nobody' }) { comet.answer(user); return true }
 }`
 
+/** A request, independent of the interface that sends it. */
 interface Asked {
   readonly method: 'get' | 'watch' | 'put' | 'set' | 'deploy' | 'delete'
   /**
@@ -62,7 +63,7 @@ const STEPS: readonly (readonly [Asked, Value | typeof USER | undefined])[] = [
   [{ method: 'delete' }, USER]
 ]
 
-/** Resolves with the value of the answer. */
+/** Sends a request through one interface. Resolves with the value of the answer. */
 type Way = (key: string, asked: Asked) => Promise<unknown>
 
 /** The library and the client have the same methods. */
@@ -122,6 +123,10 @@ function byHttp(
   }
 }
 
+/**
+ * Returns a function that signs a request as `user`, for the library and HTTP. The client signs its
+ * own requests.
+ */
 function signer(node: HalleyNode, user: User | undefined) {
   return async (key: string, { method, options: { ttl, wait: _, ...given } = {} }: Asked) => {
     if (user === undefined) return {}

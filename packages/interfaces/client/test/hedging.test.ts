@@ -1,5 +1,6 @@
-// Ordered requests while nodes fail. Most tests put several gateways in front of one real node, and
-// give some of them a fault.
+// Tests that an ordered request moves to another node if the first one is silent or has no
+// majority, and still takes effect only once. Most tests put several gateways in front of one real
+// node, and give some of them a fault.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -57,6 +58,7 @@ async function abandoned({ signal }: { readonly signal?: AbortSignal }): Promise
 
 type SetArguments = Parameters<OrderedObjects['set']>
 
+/** Faulty versions of `set`, for the first gateway. */
 const FAULTS: Record<string, (...given: SetArguments) => Promise<unknown>> = {
   'is silent': (_key, _value, options = {}) => abandoned(options),
   'has no majority': () => Promise.reject(noMajority()),
@@ -93,6 +95,9 @@ test('a first get that took nothing does not count once a second attempt may tak
   const code =
     'export default { jobs: [], onUpdate(job) { this.jobs.push(job) }, onGet() { return this.jobs.shift() ?? "none" } }'
   await node.ordered.put('queue', { code })
+  // These force an order. The first attempt finds the queue empty, and its answer is delayed. A job
+  // arrives, and the second attempt takes it. Only then does the client get the first answer. If it
+  // returned that "none", the job would be lost.
   const [isEmpty, isTaken, isRetried] = [0, 1, 2].map(() => Promise.withResolvers<void>())
   let calls = 0
   const slow: OrderedObjects['get'] = async (key: string, options?: object) => {

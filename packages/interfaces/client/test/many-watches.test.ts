@@ -93,6 +93,7 @@ test('users share the patch of a method only if they get the same results', asyn
     assert.deepEqual(await nextOfAll(open), [shown, shown, shown])
     const own = users.map(({ id }) => ({ ...shown, cards: id + round }))
     assert.deepEqual(await nextOfAll(hands), own)
+    // In each round: one patch for all watchers of `open`, and one for each user's `hand`.
     assert.equal(comparisons(), round * (1 + users.length))
   }
 })
@@ -110,12 +111,14 @@ test('the watchers of an owned key share one patch', async (t) => {
   const entries = parse.mock.calls.filter(({ arguments: [text] }) =>
     /^\[\{.*"signature"/.test(text)
   )
+  // One comparison, which parses the former entries and the new ones.
   assert.equal(entries.length, 2)
 })
 
 test('a client with more watches than it may have requests in flight can still get', async (t) => {
   const client = connected(t)
   await node.set('colour', 'blue')
+  // MAX_IN_FLIGHT in src/connection.ts is 256.
   const watches = Array.from({ length: 1_100 }, () => client.watch('colour'))
   assert.deepEqual(new Set(await nextOfAll(watches)), new Set(['blue']))
   assert.equal((await client.get('colour')).value, 'blue')
@@ -139,6 +142,7 @@ for (const space of ['always-writable', 'ordered'])
     const client = space === 'ordered' ? connected(t).ordered : connected(t)
     const watches = Array.from({ length: 600 }, () => client.watch('queued'))
     assert.equal((await client.get('queued')).value, 1)
+    // MAX_STARTING in src/connection.ts.
     assert.equal(begun.mock.callCount(), 256)
     released.resolve()
     await watches[0]?.next()

@@ -1,4 +1,5 @@
-// A gateway of the previous release does not say whether siblings conflict.
+// An older gateway does not say whether siblings conflict. The client must then assume that they
+// do, so that reading `value` throws CONFLICT.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Reply, RequestOptions, Transport } from '../src/connection.ts'
@@ -6,6 +7,7 @@ import { KeySpace } from '../src/key-space.ts'
 
 const siblings = [1, 2].map((value) => ({ value, version: `a:${value}` }))
 
+/** A key space whose fake gateway gives this reply to every get and watch. */
 function objectsAt(reply: Reply): KeySpace {
   const ask = async (_: unknown, { onPart, signal }: RequestOptions) => {
     onPart?.(reply)

@@ -1,5 +1,5 @@
-// An owned key that is read through several gateways, of which some withhold entries, forge them,
-// or fail.
+// Tests reads of an owned key through several gateways, of which some withhold entries, forge them,
+// or fail. A gateway that lies must not hide what an honest one shows. Ann owns the key.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { SignedEntry } from '@halley/model/entries'
@@ -47,6 +47,7 @@ function reader(...gateways: EntrySource[]): OwnedKeys {
   return new OwnedKeys(gateways[0]!, {}, undefined, gateways)
 }
 
+/** Reads the key from fake gateways with these answers, and demands an answer from two of them. */
 function get(...answers: Parameters<typeof gateway>[0][]) {
   return reader(...answers.map(gateway)).get(key, { gateways: 2 })
 }
@@ -67,6 +68,7 @@ test('a gateway with earlier rules brings back nothing that the later ones have 
     await entry(bob, 12, 'never validated', 'note'),
     await entry(eve, 13, 'spam', 'note')
   ]
+  // `history` has the sequence number of the rules that revoked Bob, or that changed the validator.
   const revoked = { validator: 'lax', history: { writers: { [bob.id]: 20 } } }
   const afterRevocation = await get(before, [latest, await rules(20, revoked)])
   assert.equal(afterRevocation.value, 'latest')
@@ -95,6 +97,7 @@ test('the others are asked only when a gateway is silent, whose request then end
   const result = reader(...gateways).get(key, { gateways: 2 })
   while (gateways[1]!.signals.length === 0) await new Promise(setImmediate)
   assert.equal(gateways[2]!.signals.length, 0)
+  // HEDGE_MS in src/owned/gateways.ts.
   t.mock.timers.tick(1_000)
   assert.equal((await result).value, 'latest')
   assert.equal(gateways[1]!.signals[0]?.aborted, true)

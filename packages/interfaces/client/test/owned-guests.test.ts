@@ -1,5 +1,7 @@
-// What guests, strangers and peers can make a node do with an owned key, and how its owner gets the
-// room back. There are two nodes, and both store every key.
+// Tests the limits on the work and the storage that others can cause at an owned key, and how the
+// owner gets the room back. Ann owns each key. A guest may write the entries that the key's
+// validator accepts. Without a validator, the same user is a stranger, who may write nothing. There
+// are two nodes, and both store every key.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import {
@@ -35,6 +37,7 @@ const [ann, bob, eve] = [await createUser(), await createUser(), await createUse
 const as = (user: User) => ownedKeys(home.node, { user })
 let keys = 0
 
+/** A new key of Ann's with these rules. By default, it is a guest book for short texts. */
 async function newBook(rules: RuleChanges = { validator }): Promise<string> {
   const key = `${ann.id}/book ${keys++}`
   await as(ann).share(key, rules)
@@ -74,6 +77,7 @@ async function costOf(request: () => Promise<string>): Promise<[string, number, 
   ]
 }
 
+/** Writes signed entries as a client does. Returns the error's code, or `stored`. */
 function put(key: string, entries: readonly SignedEntry[]): Promise<string> {
   return home.node.owned.write(key, entries).then(
     () => 'stored',
@@ -107,10 +111,12 @@ test('a put costs no signature check unless it could be accepted, and ends at it
   })
   assert.deepEqual(await cost(closed, [...ofStranger, forgedRules]), ['SIGNATURE_INVALID', 1, 0])
 
+  // One more than a put may have (GUEST_ENTRIES_PER_PUT).
   const ofGuest = await entriesOf(eve, book, 65)
   assert.deepEqual(await cost(book, ofGuest), ['VALUE_TOO_LARGE', 0, 0])
   const rivals = await Promise.all([1, 2].map((seq) => entryOf(eve, book, { seq })))
   assert.deepEqual(await cost(book, rivals), ['SUPERSEDED', 0, 0])
+  // Together, these exceed the 600 KiB that a key has for guests (ENTRY_ROOM).
   const large = await entriesOf(eve, book, 10, { body: JSON.stringify('x'.repeat(65_000)) })
   assert.deepEqual(await cost(book, large), ['RECORD_FULL', 0, 0])
   assert.deepEqual(await cost(book, await entriesOf(eve, book, 60, { body: '1' })), [
@@ -119,6 +125,7 @@ test('a put costs no signature check unless it could be accepted, and ends at it
     1
   ])
   assert.deepEqual(await cost(book, ofGuest.slice(1)), ['stored', 64, 64])
+  // Only one of the 65 is new now.
   assert.deepEqual(await cost(book, ofGuest), ['stored', 1, 1])
 })
 
@@ -199,6 +206,7 @@ test('guestBytes bounds what a guest stores, with deletions and concurrent puts'
   const book = await newBook(rules)
   const deletions = await entriesOf(eve, book, 10, { kind: 'deleted', body: '' })
   const codes = await Promise.all(deletions.map((entry) => put(book, [entry])))
+  // An entry counts 256 bytes plus its name and body. So three of these fit into 1,000 bytes.
   assert.deepEqual(codes.sort(), [...Array(7).fill('RECORD_FULL'), ...Array(3).fill('stored')])
   await assert.rejects(as(bob).add(book, { ...HELLO, unchecked: 'x'.repeat(1_000) }), {
     code: 'RECORD_FULL',
@@ -225,6 +233,7 @@ test('concurrent puts give a guest at most guestBytes for each node that takes t
     (nodes[at % 2] as ModifiedNode).node.owned.write(book, [deletions[at] as SignedEntry])
   await Promise.allSettled(Array.from({ length: 20 }, (_, at) => through(at)))
   const [{ entries = 0 } = {}] = (await as(ann).get(book)).guests ?? []
+  // Three deletions fit into 1,000 bytes, and each of the two nodes may accept that many.
   assert.ok(entries >= 3 && entries <= 6, `${entries}`)
   for (const at of [20, 21]) await assert.rejects(through(at), { code: 'RECORD_FULL' })
 })
@@ -248,6 +257,7 @@ test('the owner sees and bans more made-up guests than the rules can list, and g
   await reader.add(book, HELLO)
   const held = await home.node.owned.read(book)
   const deletion = { name: '-'.repeat(128), kind: 'deleted', body: '' } as const
+  // Each counts 256 + 128 bytes. With Bob's entry, 1,599 fill the 600 KiB that guests have.
   const users = await Promise.all(Array.from({ length: 1_599 }, () => createUser()))
   const flood = await Promise.all(users.map((user) => entryOf(user, book, deletion)))
   assert.equal(await plant(book, [...held, ...flood]), 'stored')

@@ -70,6 +70,7 @@ test('a stand-in gets all entries', async (t) => {
 
 test('a state is the list of its entries, in the usual encoding', async () => {
   const entry = await entryOf('ä')
+  // In CBOR, the header of an array grows at 24 items and at 256.
   for (const length of [1, 23, 24, 255, 256]) {
     const entries = Array.from({ length }, (_, seq) => ({ ...entry, seq }))
     assert.deepEqual(

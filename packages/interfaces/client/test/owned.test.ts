@@ -30,6 +30,7 @@ import { sign } from '../src/owned/cryptography.ts'
 import { OwnedKeys } from '../src/owned/owned-keys.ts'
 import { gatewaySource } from '../src/owned/source.ts'
 
+/** A validator that lets anybody add a text of up to 20 characters. */
 const GUEST_BOOK = `export default {
   onValidate: ({ value }) => typeof value === 'string' && value.length <= 20
 }`
@@ -79,6 +80,9 @@ function answerReadsWith(record: ObjectRecord | undefined, liars = [liar, accomp
       record && liars.includes(one) && message.type === 'record' ? { ...message, record } : message
 }
 
+/**
+ * Signs an entry as `user`. By default, its `seq` is far in the future, so it outranks real writes.
+ */
 function entryOf(user: User, key: string, terms: Partial<SignedEntry> = {}): Promise<SignedEntry> {
   return sign(user, key, {
     author: user.id,
@@ -402,6 +406,7 @@ test('guests that fill a key displace neither each other nor the owner', async (
     ownedKeys(front.node, { user: eve })
   ]
   await owner.share(key, { validator: 'export default { onValidate: () => true }' })
+  // Nine of these fit into the 600 KiB that a key has for guests (ENTRY_ROOM).
   for (let at = 0; at < 9; at++) await guest.add(key, 'x'.repeat(65_000))
   await assert.rejects(guest.add(key, 'x'.repeat(65_000)), { code: 'RECORD_FULL' })
   await owner.put(key, 'x'.repeat(65_000))
@@ -616,6 +621,7 @@ test('nodes store a private value that they cannot read, and that nobody can cla
   ])
   await clientOf(t, eve).add(key, 'in the clear')
   const { value, entries: replies, skipped } = await clientOf(t).get(key, { secret })
+  // Eve's two entries are skipped: her copy of Bob's ciphertext, and the unencrypted one.
   assert.deepEqual([value, replies.map(({ author }) => author), skipped], ['the plan', [bob.id], 2])
   await assert.rejects(clientOf(t).get(key), { code: 'DECRYPTION_FAILED' })
   await assert.rejects(clientOf(t).get(key, { secret: createSecret() }), {
@@ -711,6 +717,8 @@ test('a put is answered with all entries only if its writer does not know the ru
   await writer.put(key, 3)
   await owner.share(key, { writers: [bob.id, eve.id] })
   await writer.put(key, 4, { name: 'own' })
+  // The kind and name of the entries in each answer. The first put knows no rules, and the last one
+  // knows outdated rules, so both get all entries.
   assert.deepEqual(answers, [
     'rules,value other,value own',
     'rules,value own',

@@ -1,10 +1,15 @@
-// The patches that a gateway computes, as the client applies them.
+// A watcher is sent a patch in place of a whole new value. Tests that the client rebuilds the value
+// exactly from the gateway's patch, that patches are small, and that a hostile one does no harm.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng, type Prng } from '@halley/basics'
 import { differences } from '@halley/gateway'
 import { applyPatch } from '../src/patch.ts'
 
+/**
+ * Property names, with awkward ones: integers, which objects list first, characters that a path has
+ * to escape, and inherited names.
+ */
 const NAMES = [
   'a',
   'b',
@@ -21,6 +26,7 @@ const NAMES = [
   'toString'
 ]
 
+/** A random JSON value, nested up to `depth`. */
 function drawn(prng: Prng, depth: number): unknown {
   const parts = () => Array.from({ length: prng.below(7) }, () => drawn(prng, depth - 1))
   if (depth === 0 || prng.chance(0.2))
@@ -30,6 +36,7 @@ function drawn(prng: Prng, depth: number): unknown {
     : Object.fromEntries(parts().map((part) => [prng.pick(NAMES), part]))
 }
 
+/** A copy of `json` in which random parts are replaced, added, removed or moved. */
 function changed(prng: Prng, json: unknown): unknown {
   if (typeof json !== 'object' || json === null || prng.chance(0.03))
     return prng.chance(0.1) ? drawn(prng, 1) : json

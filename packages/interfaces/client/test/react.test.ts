@@ -37,6 +37,10 @@ const CLASSES = {
     export default async function pay() { return await comet.receive('paid') }`
 }
 
+/**
+ * The page under test. It prints the state of each hook as a line "name: value", which the test
+ * waits for. `lists` collects each list of tasks that was rendered.
+ */
 const APP = `
   import { StrictMode, useEffect, useState } from 'react'
   import { usePaginatedQuery, useQuery, useRoom, useRun, useUser, useWatch } from '../src/react/index.ts'
@@ -92,6 +96,7 @@ const APP = `
 
   const App = ({ client }) => <StrictMode><Page client={client} /></StrictMode>`
 
+/** Bundles APP with `main`, the code that renders it. */
 async function bundle(platform: 'node' | 'browser', main: string): Promise<string> {
   const contents = `import { createClient } from '../src/index.ts'\n${APP}\n${main}`
   const { outputFiles } = await build({
@@ -229,6 +234,7 @@ test('hooks', { skip: NO_BROWSER }, async (t) => {
       gateway = await startGateway(node, { ...options, port: Number(new URL(gateway.url).port) })
       await shows('score: 6', 'room: joined [[2,3],[]]')
       await page.getByRole('button', { name: 'tenfold' }).click()
+      // NOT_JOINED is still the refusal of the call that the page made when it was mounted.
       await shows('score: 60', 'later: joined NOT_JOINED')
       await until(
         async () => (await node.classes.connections('game', 'a')).count === 0,

@@ -1,5 +1,5 @@
-// Reads of other instances on real nodes: in each thread of the sandbox, and as the client and its
-// hooks see a refusal.
+// Tests methods that read another instance, on real nodes: a call keeps its rows across such reads,
+// a watcher pays for them, and a hook drops its value while a read leads to a refusal.
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { test } from 'node:test'
@@ -64,6 +64,7 @@ test('reads on real nodes', async (t) => {
   const org = client.object<{ set(members: string[]): void }>('org', 'acme')
   const project = client.object<Project>('project', 'p')
   await org.set(['ann'])
+  // `add` writes three rows, each with the number of rows before it. Four calls give 0 to 11.
   const rows = Array.from({ length: 12 }, (_, at) => at)
 
   await t.test(

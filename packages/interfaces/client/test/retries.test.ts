@@ -1,5 +1,5 @@
-// Calls whose request or answer is lost on the way to a real node.
-// packages/dht/request-path/test/repeats.test.ts has nodes that fail.
+// Tests that a call takes effect exactly once if its request or its answer is lost on the way to a
+// real node. packages/dht/request-path/test/repeats.test.ts has nodes that fail.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { on, once } from 'node:events'
@@ -38,6 +38,9 @@ after(async () => {
   await rm(folder, { recursive: true })
 })
 
+/**
+ * Each kind of call that can change an object. Each adds 1 to the COUNTER, and returns the count.
+ */
 const CALLS: Record<
   string,
   (client: Client, key: string, context: string) => Promise<{ value?: unknown }>
@@ -132,6 +135,7 @@ test('over a WebSocket, too, each token has ids of its own', async (t) => {
     const [data] = await once(socket, 'message')
     answers.push(JSON.parse(data).body.value)
   }
+  // Ben's request runs, although it has Ann's id. Ann's repeat gets her first answer.
   assert.deepEqual(answers, [1, 2, 1])
 })
 
@@ -146,6 +150,7 @@ test('a client works under the path prefix of a proxy, and through its 502s', as
   Object.assign(proxy, { badGateways: 2, loses: 'answer' })
   await node.set('colour', 'green')
   assert.equal((await states.next()).value?.value, 'green')
+  // Twice: two connections that get a 502, and one that works.
   assert.equal(proxy.connections, 6)
 })
 
@@ -154,6 +159,7 @@ test('a node shows progress while a long request arrives, and sends a long answe
   t.after(() => socket.terminate())
   const messages = on(socket, 'message')
   const next = async () => String((await messages.next()).value?.[0])
+  // A bare "+" reports progress. In a long answer, "+" begins each piece but the last.
   assert.equal(await next(), '+')
   const value = `${'😀'.repeat(9_000)}a${'😀'.repeat(9_000)}`
   socket.send(JSON.stringify({ token: 'token-of-ann' }))

@@ -1,4 +1,6 @@
-// The server of steps by itself, through both of its entrances: what it runs, and what it rejects.
+// Tests `serveSteps`, the server that runs a workflow's steps in the author's own process: which
+// requests it runs, and which it rejects. It is tested as a listener of node:http, and as a `fetch`
+// handler. No node takes part.
 import assert from 'node:assert/strict'
 import { createHmac } from 'node:crypto'
 import { once } from 'node:events'
@@ -11,9 +13,11 @@ import { serveSteps, stepKey } from '../src/steps/server.ts'
 
 const [KEY, OTHER_KEY] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)]
 const secretOf = (key: Buffer) => `whsec_${key.toString('base64')}`
+/** The body of a call. The step's key is made from the first argument. */
 const callOf = (name: string, ...args: unknown[]) =>
   JSON.stringify({ name, key: `key of ${args[0]}`, args: args.map((value) => ({ value })) })
 
+/** A request with this body, signed with each of `keys` as Standard Webhooks prescribes. */
 function signed(
   body: string,
   { keys = [KEY], timestamp = `${Math.floor(Date.now() / 1_000)}` } = {}

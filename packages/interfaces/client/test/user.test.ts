@@ -1,4 +1,6 @@
-// Users who sign their requests, at two nodes that hold each object together.
+// Tests requests that a user signs. The signature (the "proof") tells handlers who is calling, and
+// must not be usable for another request, cluster or time. There are two nodes, and both store
+// every object.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { createPrivateKey, sign } from 'node:crypto'
@@ -47,6 +49,7 @@ function connected(t: TestContext, options: ClientOptions) {
   return client
 }
 
+/** An object that only its creator may change or delete. */
 const OWNED = `export default {
   text: '',
   onPut({ user }) { this.owner = user },
@@ -213,6 +216,7 @@ test('a signature is good for one cluster, and a client follows its node into an
   t.after(() => other.stop())
   let node = nodes[0] as HalleyNode
   const proofs: string[] = []
+  // The gateway's node, which the test can swap for one of another cluster. It records the proofs.
   const changing = new Proxy({} as HalleyNode, {
     get:
       (_, name: 'get') =>
@@ -324,6 +328,7 @@ test('a key of small order is no user', async () => {
   const [header, claims = ''] = (await prove(await createUser(), { op: 'get', key: 'k' })).split(
     '.'
   )
+  // The key is Ed25519's identity point. With it, the constant signature below would fit any text.
   const weak = {
     ...JSON.parse(Buffer.from(claims, 'base64url').toString()),
     sub: `AQ${'A'.repeat(41)}`

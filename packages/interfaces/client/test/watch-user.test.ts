@@ -42,6 +42,10 @@ test('the user of a watch', { concurrency: true }, async (t) => {
     t.after(() => client.close())
     return client
   }
+  /**
+   * Watches a new object, and waits until it answers as Ann. Its value is [user, role, number of
+   * puts].
+   */
   const watched = async (t: TestContext, jwt: JwtSource) => {
     await node.deploy(t.name, { code: WHO })
     const client = connect(t, jwt)

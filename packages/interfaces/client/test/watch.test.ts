@@ -1,4 +1,5 @@
-// Watching objects through gateways that come and go.
+// Tests the client's watches at a real node: which states they show, how they continue when a
+// gateway stops and returns, and that only differences are sent.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
@@ -183,6 +184,7 @@ test('a watcher is sent only the differences, and the whole value again if it ha
     return proxy.answered - before
   }
   const move = () => page.splice(20, 0, ...page.splice(150, 1))
+  // The whole value has 200 texts of 100 characters. A patch for one move is far smaller.
   assert.ok((await bytesUntilShown()) > 20_000)
   move()
   assert.ok((await bytesUntilShown()) < 1_000)

@@ -1,4 +1,9 @@
-// Connections follow what `onJoin` and `canWrite` read of other instances. In the test network.
+// Tests that a user's access to a room is revoked and restored while the user is connected. If
+// `onJoin` or `canWrite` reads another instance, the connection is checked again when that instance
+// or the code changes (docs/build/rooms.md#taking-access-away). In the test network.
+//
+// Ann keeps her access throughout, and Ben loses and regains his. A subtest's title continues the
+// title of its parent. The subtests share their rooms, and run in order.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -8,12 +13,18 @@ import { classCode, codeWithPackages } from '../../../../../test/support/class-c
 import { until } from '../../../../../test/support/wait.ts'
 import { HalleyProvider } from '../../src/yjs/provider.ts'
 
+/** The instance that the rooms read. A user without a role has no access. */
 const ORG = `export default class Org {
   roles = { ann: 'editor', ben: 'editor' }
   set(user, role) { this.roles[user] = role }
   all() { return this.roles }
 }`
 
+/**
+ * The code of a room. A check runs `onLeave` and `onJoin`, and must discard their changes: `seats`
+ * and `joins` would show it otherwise.
+ * @param role an expression for the user's role. A falsy result refuses the user
+ */
 const hall = (role: string, members = '') =>
   classCode(`import { comet, Refusal, Room } from 'halley-dht/object'
   export default class Hall extends Room {
@@ -32,6 +43,7 @@ const hall = (role: string, members = '') =>
     ${members}
   }`)
 
+/** A Yjs document that only editors may change. */
 const NOTES = `import { comet } from 'halley-dht/object'
   import { YDocument } from ${JSON.stringify(join(import.meta.dirname, '../../src/yjs/document.ts'))}
   export default class Notes extends YDocument {
@@ -49,6 +61,7 @@ test('access follows reads', async (t) => {
   const { id } = ann
   const isRefused = () => ben.status === 'left' && ben.error?.code === 'FORBIDDEN'
 
+  // The first code reads nothing. A deploy adds the read, which removes Ben, but not Ann.
   await t.test('from the deploy that adds them, and the others stay', async () => {
     await org.set!('ben', null)
     await a.classes.deploy('hall', {
@@ -66,12 +79,14 @@ test('access follows reads', async (t) => {
     }
     await org.set!('ben', null)
     await network.until(isRefused, '1s')
+    // Ann has kept her connection. The 4 joins: hers, Ben's first, and his as editor and as viewer.
     assert.deepEqual([ann.id, await ann.call.count!()], [id, 4])
     await org.set!('ben', 'editor')
     await network.until(() => ben.status === 'joined', '1s')
   })
 
   await t.test('while an undo holds back the calls of the room', async () => {
+    // `halley undo` holds back a class's calls in this way. The lease of 0 below ends the hold.
     await a.classes.hold('hall', 20_000)
     await org.set!('ben', null)
     await network.until(() => ben.status !== 'joined' && ann.peers.length === 0, '1s')
@@ -137,7 +152,10 @@ test('access follows code', async (t) => {
   const [ann, ben] = [b.as('ann').room('hall', 'h'), b.as('ben').room('hall', 'h')]
   await Promise.all([ann.ready, ben.ready])
   const { id } = ann
-  /** Ben stays out until his backoff is at its longest. */
+  /**
+   * Waits until Ben is removed, and lets his rejoin backoff grow to its longest. After `admit`, he
+   * must still be back within a second. Ann must keep her connection.
+   */
   const outAndBack = async (admit: () => Promise<unknown>) => {
     await network.until(() => ben.error?.code === 'FORBIDDEN' && ann.peers.length === 0, '1s')
     await network.advance('20s')
@@ -156,7 +174,10 @@ test('access follows code', async (t) => {
     await outAndBack(() => a.classes.rollback('hall'))
   })
 
+  // A deploy to 1% of the instances misses this room, and one to 99% includes it. Ben returns with
+  // the rollback, after the rollout was paused.
   await t.test('of a share, once it is widened to the room, and through a pause', async () => {
+    // The same rule as in the previous subtest: for two strings, `!=` equals `!==`.
     const strict = hall(`user != 'ben' && ${ROLE}`)
     await deploy('hall', strict, 1)
     await network.advance('2s')
@@ -172,6 +193,8 @@ test('access follows code', async (t) => {
   await t.test(
     'of a class that is read, just after a check, and without a stored instance',
     async () => {
+      // The class that changes is `org`, whose instance no call has written. The deploy of `hall`
+      // makes the room check its connections just before that change.
       const strict = classCode(ORG.replace('return this.roles', 'return { ann: this.roles.ann }'))
       await deploy('hall', hall(ROLE, 'other() {}'))
       await network.advance(100)
@@ -223,6 +246,7 @@ test('a connection ends while what it has read is out of reach, and returns afte
   // The read loses its majority, and the room keeps its own.
   const members = await a.ordered.lookup('org/o')
   const down = network.nodes.filter(({ id }) => id !== a.id && members.includes(id)).slice(0, 2)
+  /** Whether this room's group has at most one of the nodes that will crash. */
   const survives = async (id: number) =>
     (await a.ordered.lookup(`hall/${id}`)).filter((node) => down.some((one) => one.id === node))
       .length < 2
@@ -231,6 +255,7 @@ test('a connection ends while what it has read is out of reach, and returns afte
   await using ben = a.as('ben').room('hall', String(id))
   await ben.ready
   for (const node of down) node.crash()
+  // A connection ends once its read has failed for 15 seconds.
   await network.advance('12s')
   assert.equal(ben.status, 'joined')
   await network.until(() => ben.status !== 'joined', '25s')

@@ -9,6 +9,7 @@ import { createNode, HalleyError } from 'halley'
 import { LIMIT_MS } from '../../../../../test/support/wait.ts'
 import { createClient } from '../../src/index.ts'
 
+/** The pause that the busy gateway asks for. The odd value makes its timer recognizable. */
 const ASKED_MS = 23_456
 
 test('a room joins at another node while one has asked for a pause', async (t) => {

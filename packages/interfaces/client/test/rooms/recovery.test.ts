@@ -1,5 +1,5 @@
-// Rooms and React's hooks at a real node, through stale JWTs, sign-outs, refusals and a broken
-// deploy.
+// Tests that rooms and React's hooks recover from stale JWTs, sign-outs, refusals and a broken
+// deploy, at a real node. The subtests run concurrently, each in a room of its own.
 import '../../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
@@ -18,6 +18,10 @@ import { type ClientOptions, createClient } from '../../src/index.ts'
 import { useRoom, useUser, useWatch } from '../../src/react/index.ts'
 import { startProxy } from '../proxy.ts'
 
+/**
+ * A room with one seat, for signed-in users. `history` lists its joins and leaves.
+ * @param mistake a statement that `onJoin` runs first
+ */
 const gameCode = ({ mistake = '', graceMs = 0 } = {}) =>
   classCode(`import { comet, Refusal, Room } from 'halley-dht/object'
   export default class Game extends Room {

@@ -1,5 +1,6 @@
-// Rooms through the client and on a raw WebSocket: three real nodes with tokens, an identity
-// provider, and a proxy with a path prefix.
+// Tests rooms through the client and on a raw WebSocket: presence, events and calls, who may join,
+// rejoining, and clients that misbehave. There are three real nodes with tokens, an identity
+// provider, and a proxy with a path prefix. Each subtest has its own instance of board.ts.
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { type TestContext, test } from 'node:test'
@@ -31,6 +32,7 @@ import type Board from './board.ts'
 
 const TOKENS = 'call:board page\ncall:other elsewhere\nread reader\noperate operator\n'
 
+/** Waits until the room's peers have exactly these presences. */
 const sees = (room: RoomHandle<Board>, ...presences: unknown[]) =>
   eventually(async () =>
     assert.deepEqual(
@@ -48,6 +50,7 @@ test('the client refuses each presence that a node would', async () => {
       fc.set(fc.date({ noInvalidDate: true }))
     )
     .filter((value) => !inspect(value, { depth: null }).includes('__proto__'))
+  /** Pads a value so that a node encodes it in exactly `bytes`. A presence may take 4,096. */
   const padded = (value: unknown, bytes: number) => {
     const { length } = encodeValue([value, 'x'.repeat(300)] as Value, 'it', 1e6)
     return [value, 'x'.repeat(bytes + 300 - length)]
@@ -92,6 +95,7 @@ test('rooms', async (t) => {
     t.after(() => client.close())
     return client
   }
+  /** Begins to join with a new client. `heard` collects what is said, and "missed" for each gap. */
   const open = (t: TestContext, options: ClientOptions & RoomOptions<Board> = {}) => {
     const { presence, args = [], ...rest } = options
     const room = connect(t, rest).room<Board>('board', idOf(t), { presence, args })
@@ -112,6 +116,10 @@ test('rooms', async (t) => {
       .reasonsOf(id as string)
   const hasLeft = (t: TestContext, id: string | undefined, reason: string) =>
     eventually(async () => assert.deepEqual(await reasonsOf(t, id), [reason]))
+  /**
+   * Joins on a raw WebSocket, with the request id 1. `last` skips the room's updates, and returns
+   * the next answer that ends a request.
+   */
   const raw = async (t: TestContext) => {
     const socket = await opened(a.url)
     t.after(() => socket.socket.terminate())
@@ -265,6 +273,8 @@ test('rooms', async (t) => {
 
   await t.test('a flood of joins is refused, and others at its address still join', async (t) => {
     const eve = await raw(t)
+    // A visitor's WebSocket may join 100 times. So 300 of these 400 joins, with the first, are
+    // refused.
     for (let id = 2; id <= 400; id++) eve.send({ id, ...eve.request })
     for (let refused = 0; refused < 300; refused++)
       assert.equal((await eve.last()).body.error.code, 'ROOMS_EXCEEDED')
@@ -305,6 +315,7 @@ test('rooms', async (t) => {
       events += types.filter((type) => type === 'event').length
     )
       types = (await eve.next()).body.updates.map(({ type }: { type: string }) => type)
+    // 40 rounds of 10 were sent, so the gateway must have dropped some.
     assert.ok(events < 400, `${events} events were buffered`)
   })
 

@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 
+/** Makes the child process load the package `yjs-oldest` wherever `yjs` is imported. */
 const HOOK = `import { registerHooks } from 'node:module'
   registerHooks({ resolve: (name, context, next) => next(name === 'yjs' ? 'yjs-oldest' : name, context) })`
 

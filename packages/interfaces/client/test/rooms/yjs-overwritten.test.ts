@@ -28,6 +28,11 @@ function drag(doc: Y.Doc, ...keys: string[]): void {
   })
 }
 
+/**
+ * The snapshot that the document's class would store: the values of keys with a long history are
+ * replaced by copies.
+ * @param shortened keys that are copied, however short their history is
+ */
 function snapshotOf(doc: Y.Doc, shortened = new Set<string>()): Uint8Array {
   const stored = cloneOf(doc)
   assert.ok(copyValues(stored, shortened, 1))
@@ -62,6 +67,7 @@ test('a page keeps what it has set or deleted meanwhile, and one that is behind 
 
   receive(page, snapshot)
   receive(behind, snapshot)
+  // The last values that `drag` has set. The very last, 4,999, went to the deleted key.
   assert.deepEqual(contentOf(behind), { x: 4_996, y: 4_997, z: 4_998 })
   for (const doc of [page, docOf(snapshot), behind, unaware]) {
     receive(doc, Y.encodeStateAsUpdate(page))
@@ -100,6 +106,10 @@ test('undo and redo give the same values as without a copy, whenever that is mad
   ]
   const start = new Y.Doc()
   start.getMap().set('x', 'start')
+  /**
+   * The value after each step, if a snapshot is made before the step `made`, and reaches the page
+   * before the step `arrives`. With -1, there is no snapshot.
+   */
   const valuesWith = (made: number, arrives: number) => {
     const page = cloneOf(start)
     const [map, undoing] = [page.getMap(), new Y.UndoManager(page.getMap(), { captureTimeout: 0 })]
@@ -189,6 +199,8 @@ test('shortened histories end with the same values, whichever edits are concurre
 })
 
 test('a late edit competes with the edit that it was concurrent with, not with the last one', () => {
+  // `rival` and `last` are client ids, and the late edit has the id 2. Of two concurrent edits, the
+  // one with the higher id wins. So only the id of `rival` may decide.
   for (const [rival, last, winner] of [
     [1, 3, 'late'],
     [3, 1, 'last']

@@ -17,6 +17,10 @@ interface Rules {
   writes: boolean
 }
 
+/**
+ * A document whose rules a test can change. It refuses an update of more than `allowed` bytes, and
+ * the word "darn".
+ */
 const code = await codeWithPackages(`import { Refusal } from 'halley-dht/object'
   import { YDocument } from ${JSON.stringify(join(import.meta.dirname, '../../src/yjs/document.ts'))}
   export default class Notes extends YDocument {
@@ -38,6 +42,10 @@ test('a provider recovers', async (t) => {
   /** The provider's pauses take real time. */
   const wait = (condition: () => boolean) => until(() => network.advance(20).then(condition))
 
+  /**
+   * Opens a document as a web page would. The result records the provider's `calls`, the bytes that
+   * it has `sent`, and its `errors`. `saves` waits until all is saved, and checks the stored text.
+   */
   function open(id: string) {
     const page = {
       sent: 0,
@@ -171,6 +179,7 @@ test('a provider recovers', async (t) => {
     using pages = new DisposableStack()
     const all = codes.map((code) => {
       const ann = pages.use(open(code))
+      // The first call of each method fails.
       ann.before = (method) => {
         if (ann.calls.indexOf(method) === ann.calls.length - 1)
           throw new HalleyError(code, 'injected')

@@ -33,6 +33,7 @@ const contentOf = (doc: Y.Doc) => ({
   shapes: doc.getMap('shapes').toJSON()
 })
 
+/** Starts one node with the class `board`. Each `open` is another user of the same document. */
 async function start(t: TestContext, first = code) {
   const network = await createTestNetwork({ nodes: 1, n: 1, cacheLoss: 0 })
   const node = network.nodes[0]!
@@ -66,12 +67,14 @@ async function start(t: TestContext, first = code) {
 const shapeOf = ({ doc }: HalleyProvider, number: number) =>
   doc.getMap('shapes').get(`${number}`) as Y.Map<number>
 
+/** Adds 20 empty shapes. */
 function draw({ doc }: HalleyProvider): void {
   for (let number = 0; number < 20; number++) doc.getMap('shapes').set(`${number}`, new Y.Map())
 }
 
 const prng = createPrng('moves')
 
+/** Sets x and y of a random shape, `moves` times. */
 function move(provider: HalleyProvider, moves: number): void {
   provider.doc.transact(() => {
     for (let left = moves; left > 0; left--) {
@@ -115,6 +118,7 @@ async function dropHistory(
     for (let x = 0; x < 5_000; x++) writer.doc.getMap('other').set(`${x % 2}`, x)
   })
   await saved(writer)
+  // A snapshot writes its copies under two consecutive client ids (src/yjs/overwritten.ts).
   await network.until(() => [...clients.keys()].some((id) => clients.has(id + 1)))
 }
 
@@ -128,6 +132,7 @@ test('a move that a closed tab has left in the browser is kept, whenever it is l
   await network.until(() => closed.doc.getMap('shapes').size === 6)
   closed.disconnect()
   const before = Y.encodeStateAsUpdate(closed.doc)
+  /** The state of an offline tab that has set this key, before the history was dropped. */
   const moved = (key: string) => {
     const tab = new Y.Doc()
     Y.applyUpdate(tab, before)
@@ -160,6 +165,8 @@ test('a move that a closed tab has left in the browser is kept, whenever it is l
   await saved(ann, early, late)
   load(late, moved('late'), moved('newer'))
   await saved(late)
+  // A plain value from the offline tab is kept, unless the key was changed later. Its Y.Text is
+  // lost, with an error, so `type` keeps Ann's last value.
   assert.deepEqual(await board.content(), {
     text: '',
     shapes: { late: 'moved', shared: 'moved', newer: 'stays', type: 9 }
@@ -240,6 +247,7 @@ test('what was deleted goes, also if no event could read it', async (t) => {
   text.insert(2, 'é😀'.repeat(170_000))
   await saved(ann)
   await network.advance('1m')
+  // The paste has 510,000 UTF-16 units. This leaves three of them at each end.
   text.delete(5, 509_994)
   await holds(ann, 1_000)
 

@@ -1,4 +1,5 @@
-// What the timers of a Yjs document do to its rows, in the test network.
+// Tests the timers of a Yjs document, in the test network: one removes abandoned uploads, and the
+// one that makes snapshots gives up on a snapshot that keeps failing.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -29,6 +30,8 @@ test('an abandoned upload is removed, and a finished one cannot be changed', asy
   const before = await count()
   await room.call.yjsUpload(abandoned, 0, new Uint8Array(PART_BYTES))
   await room.leave()
+  // The sweep runs every ten minutes. The first one only marks the upload as idle, so its row and
+  // its part remain. The second one removes them.
   await network.advance('11m')
   assert.equal(await count(), before + 2)
   await network.advance('11m')
@@ -67,5 +70,6 @@ test('a snapshot that exceeds a limit is not repeated forever', async () => {
   const reader = new HalleyProvider(node, 'notes', '1', new Y.Doc())
   await network.advance('1s')
   reader.destroy()
+  // All 10 edits of 400 characters are still there.
   assert.equal(reader.doc.getText().length, 4_000)
 })

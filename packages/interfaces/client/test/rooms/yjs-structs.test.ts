@@ -21,6 +21,7 @@ const VALUES = [
   Uint8Array.of(1, 2)
 ]
 
+/** Makes one random edit. The choices cover text, formats, maps, arrays, XML and subdocuments. */
 function edit(doc: Y.Doc, prng: Prng): void {
   const [text, map, xml] = [doc.getText('text'), doc.getMap('map'), doc.getXmlFragment('xml')]
   const value = { list: [prng.pick(VALUES), prng.pick(VALUES)] }
@@ -41,6 +42,7 @@ function edit(doc: Y.Doc, prng: Prng): void {
   ])()
 }
 
+/** A reader of the update's parts, which continues at `cursor`. */
 function readerOf(update: Uint8Array, cursor: Cursor | null = null): UpdateReader {
   const parts = cut(update)
   return new UpdateReader(update.length, (index) => parts[index] as Uint8Array, cursor)
@@ -94,6 +96,7 @@ test('a large value is passed and deleted without being read', () => {
     writer.add(struct, struct.clock === 0 ? reader.encodeDeleted(struct) : reader.encode(struct))
   const copy = new Y.Doc()
   Y.applyUpdate(copy, writer.take())
+  // Only the first and the last of the 11 parts were read. The picture fills those in between.
   assert.deepEqual([copy.getMap().toJSON(), read], [{ title: 'Cat' }, [0, 10]])
 })
 

@@ -1,4 +1,6 @@
-// The provider and the base class of Yjs documents, through a gateway and with a visitor's token.
+// Tests the provider and the base class of Yjs documents: concurrent and offline edits, awareness,
+// rights, snapshots and large documents. They run through a gateway, with a visitor's token. Each
+// subtest has its own document.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { readObject } from '@halley/aso'
@@ -15,6 +17,7 @@ import type Notes from './notes.ts'
 
 const textOf = ({ doc }: HalleyProvider) => doc.getText().toString()
 
+/** Waits until all providers are synced, have saved, and show the same text. Returns that text. */
 async function agree(...providers: HalleyProvider[]): Promise<string> {
   const isSettled = () =>
     providers.every((one) => one.synced && one.saved) && new Set(providers.map(textOf)).size === 1
@@ -26,6 +29,7 @@ async function agree(...providers: HalleyProvider[]): Promise<string> {
   return textOf(providers[0] as HalleyProvider)
 }
 
+/** Appends the text one character at a time, and waits until each is saved. */
 async function type(provider: HalleyProvider, text: string): Promise<void> {
   for (const character of text) {
     provider.doc.getText().insert(provider.doc.getText().length, character)
@@ -117,6 +121,7 @@ test('Yjs documents', async (t) => {
 
   await t.test('random edits survive lost sockets and lost events', async (t) => {
     const [proxy, prng] = [await startProxy(t, gateway.url), createPrng('yjs')]
+    // A client that drops every third event while `isLossy`.
     const lossy: Pick<Client, 'room'> = {
       room: (name, id, options) => {
         const room = node.room(name, id, options)
@@ -165,6 +170,7 @@ test('Yjs documents', async (t) => {
     assert.deepEqual(ann.errors, ['VALUE_TOO_LARGE'])
     ann.disconnect()
     ann.connect()
+    // Bob must ignore presences that are no valid awareness, and one that claims his own client id.
     const odd = [
       7,
       { client: -1, clock: 0, state: {} },
@@ -235,6 +241,7 @@ test('Yjs documents', async (t) => {
       // A compaction that the large updates have made due may come in the midst of typing, and
       // leave too few keystrokes for another.
       await until(async () => (await stored(t)).count < count + 200)
+      // Ann's three pastes, and Bob's 220 characters.
       assert.equal((await agree(ann, bob, open(t))).length, 1_720_220)
       await assert.rejects(notes(t).text(), { code: 'DOCUMENT_TOO_LARGE' })
     }
