@@ -111,11 +111,12 @@ export class ArgumentChecks {
       parameters.findLastIndex(({ isRest }, index) => !mayBeOmitted[index] && !isRest) + 1
     const most = parameters.at(-1)?.isRest ? 'Infinity' : parameters.length
     const tests = checks.some(Boolean) ? `(a) => { ${checks.join(' ')} }` : ''
-    // `uncounted` keeps a check's work from counting against the handler. Tests of primitives take
-    // fewer instructions than that wrapper would.
     const texts = parameters.map(({ text }) => text)
     const label = JSON.stringify(`${name}(${texts.join(', ')})`)
-    const check = /\w\(/.test(tests) ? `uncounted(${tests}, ${label})` : tests
+    // `uncounted` keeps a check's work from counting against the handler. Tests of primitives take
+    // fewer instructions than that wrapper would.
+    const callsFunctions = /\w\(/.test(tests)
+    const check = callsFunctions ? `uncounted(${tests}, ${label})` : tests
     return `[${JSON.stringify(texts)}, ${fewest}, ${most}, ${check}]`
   }
 
@@ -354,7 +355,9 @@ function enumTest({ body: { members } }: TSEnumDeclaration, module: Module): str
         initializer ? Number(module.textOf(initializer)) : Number(values.at(-1) ?? -1) + 1
       )
   }
+  // NaN stands for a computed member, whose value only running the code would show.
   if (values.includes(Number.NaN)) return "(typeof v === 'number' || typeof v === 'string')"
+  // `value & (value - 1)` clears the lowest bit, so it is 0 if at most one bit is set.
   const isFlag = (value: string | number, at: number): boolean =>
     Boolean(members[at]?.initializer) && typeof value === 'number' && (value & (value - 1)) === 0
   return values.every(isFlag) ? "typeof v === 'number'" : `${JSON.stringify(values)}.includes(v)`

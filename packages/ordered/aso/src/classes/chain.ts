@@ -30,7 +30,9 @@ export async function findClass(
     node.type === 'ExportAllDeclaration' ? { from: node.source.value, name } : []
   )
   const direct = other.exported(name)
-  for (const next of direct !== undefined || name === 'default' ? [direct] : stars) {
+  // `export *` passes on neither the default export nor a name that the file exports itself.
+  const mayComeFromStar = direct === undefined && name !== 'default'
+  for (const next of mayComeFromStar ? stars : [direct]) {
     const found = await findClass(sources, other, next, seen)
     if (found !== undefined) return found
   }

@@ -61,8 +61,11 @@ export async function compileClass(sources: Sources): Promise<CompiledClass | un
   const checks = new ArgumentChecks(names)
   const tableOf = async (isStatic: boolean): Promise<string> => {
     const entries = (await publicMethods(chain, sources, isStatic)).map(
-      ({ name, method, declarer }) =>
-        `${JSON.stringify(name)}: ${checks.entryOf(name, method, declarer, isRoom && name === 'onJoin' ? 1 : 0)}`
+      ({ name, method, declarer }) => {
+        // The first argument of a room's onJoin is the connection, which Halley passes itself.
+        const firstChecked = isRoom && name === 'onJoin' ? 1 : 0
+        return `${JSON.stringify(name)}: ${checks.entryOf(name, method, declarer, firstChecked)}`
+      }
     )
     return `{ __proto__: null, ${entries.join(', ')} }`
   }
@@ -148,7 +151,8 @@ function checkRoom(chain: readonly Declared[], isRoom: boolean, sources: Sources
  */
 function checkDocumentTimers(chain: readonly Declared[]): void {
   const at = chain.findIndex(({ node }) => node.id?.name === 'YDocument')
-  for (const { module, member } of membersIn(chain.slice(0, Math.max(at, 0))))
+  const subclasses = at < 0 ? [] : chain.slice(0, at)
+  for (const { module, member } of membersIn(subclasses))
     if (
       'key' in member &&
       keyOf(member) === 'onTimer' &&

@@ -81,6 +81,7 @@ function helpersIn(module: Module): Set<string> {
     return variables.flatMap(({ id, init }) => (init ? { names: namesIn(id), value: init } : []))
   })
   const helpers = new Set<string>()
+  // A helper may use one that is defined later, so the search repeats until it finds no new one.
   for (let known = -1; known < helpers.size;) {
     known = helpers.size
     for (const { names, value } of definitions)

@@ -6,7 +6,7 @@
 // to the classes of packages. Whatever cannot be read there counts as storable; the sandbox reports
 // such a value when it occurs.
 // An instance of a class counts as storable unless the class has methods or private fields
-// (`hasMore`), which storing would lose.
+// (`hasMoreThanData`), which storing would lose.
 
 import type { Class, Node, TSTypeReference } from '@babel/types'
 import type { Binding, Module } from '../bundle/module.ts'
@@ -14,7 +14,7 @@ import type { Sources } from '../bundle/sources.ts'
 import { unlessFaulty } from '../errors.ts'
 import { descendantsOf, fieldOf, keyOf } from '../syntax/tree.ts'
 import { type Declared, findClass, membersIn } from './chain.ts'
-import { hasMore } from './fields.ts'
+import { hasMoreThanData } from './fields.ts'
 import { genericsOf, type Scope, type Scoped, type TypeNames } from './types.ts'
 
 /** Global types that cannot be stored. */
@@ -149,7 +149,9 @@ function searcher(names: TypeNames, sources: Sources, constructed: readonly stri
     if (binding !== undefined) return inPackage(name, module, binding)
     const given = typeArguments?.params ?? []
     if (NOT_VALUES.test(name)) return `an instance of ${name}`
-    return inAny(name === 'Record' ? given.slice(1) : CONTAINERS.test(name) ? given : [], scope)
+    // The first type argument of a Record is that of its keys.
+    if (name === 'Record') return inAny(given.slice(1), scope)
+    return inAny(CONTAINERS.test(name) ? given : [], scope)
   }
 
   async function inDeclarations(declarations: readonly Scoped[]): Found {
@@ -169,12 +171,12 @@ function searcher(names: TypeNames, sources: Sources, constructed: readonly stri
    */
   async function inPackage(name: string, module: Module, binding: Binding): Found {
     const found = await findClass(sources, module, binding).catch(unlessFaulty)
-    const isLost = found ? hasMore(found.node) : constructed.includes(name)
+    const isLost = found ? hasMoreThanData(found.node) : constructed.includes(name)
     return isLost ? `an instance of ${name}` : undefined
   }
 
   async function inInstance(node: Class, scope: Scope): Found {
-    if (hasMore(node)) return `an instance of ${scope.module.nameOfClass(node)}`
+    if (hasMoreThanData(node)) return `an instance of ${scope.module.nameOfClass(node)}`
     const types = node.body.body.map((member) =>
       member.type === 'ClassProperty' && !member.static ? member.typeAnnotation : undefined
     )

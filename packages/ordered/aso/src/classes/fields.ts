@@ -52,7 +52,7 @@ export function checkFields(chain: readonly Declared[]): void {
  * Whether the instances of a class have more than public fields: methods, accessors or private
  * fields. Storing an instance would lose those.
  */
-export function hasMore({ body }: Class): boolean {
+export function hasMoreThanData({ body }: Class): boolean {
   return body.body.some((member) =>
     member.type === 'ClassMethod'
       ? member.kind !== 'constructor' && !member.static
@@ -145,6 +145,7 @@ export function renamePrivates(chain: readonly Declared[]): Map<Module, MagicStr
     const keys = [...names].map(
       (name) => `${PRIVATE_KEY}${name} = ${DECLARE}("#${name}", ${fields.includes(name)})`
     )
+    // The keys are declared at the top of the file, but after a `#!` line, which must stay first.
     text.appendLeft(module.text.match(/^#!.*\n/)?.[0].length ?? 0, `var ${keys.join(', ')};`)
     // The class keeps one real private field. By that field the sandbox recognises another instance
     // of this class inside the state, which it must not store.

@@ -41,7 +41,9 @@ export function declaredIndexes(
   for (const module of new Set(chain.map((one) => one.module))) checkPlacement(module)
   const { module, value: call } = staticMember(chain, 'indexes') ?? {}
   const definitions =
-    module && isCallOf('indexes', module, call) ? read(call, module, chain, names) : undefined
+    module && isCallOf('indexes', module, call)
+      ? readDefinitions(call, module, chain, names)
+      : undefined
   for (const declarer of chain) checkQueries(declarer, chain, definitions ?? {})
   return definitions
 }
@@ -83,7 +85,7 @@ function checkPlacement(module: Module): void {
 }
 
 /** Parses the argument of `indexes({ … })`, and checks each index against the class's fields. */
-function read(
+function readDefinitions(
   call: CallExpression,
   module: Module,
   chain: readonly Declared[],
@@ -109,6 +111,7 @@ function read(
       )
     }
     if (Object.hasOwn(definitions, name)) refuse('is declared twice')
+    // The parser accepts `types`, but only the compiler may set them (`withKeyTypes`).
     if (Object.hasOwn(literal ?? {}, 'types'))
       refuse('has "types"; known are key, where, with and unique')
     try {
@@ -118,7 +121,7 @@ function read(
     }
     definitions = {
       ...definitions,
-      [name]: typed(definitions[name] as IndexDefinition, fields, refuse)
+      [name]: withKeyTypes(definitions[name] as IndexDefinition, fields, refuse)
     }
   }
   return definitions
@@ -179,7 +182,11 @@ type Refuse = (why: string, field?: string) => never
 /**
  * Checks an index against the class's fields, and adds the types of its key where they are known.
  */
-function typed(definition: IndexDefinition, fields: Fields, refuse: Refuse): IndexDefinition {
+function withKeyTypes(
+  definition: IndexDefinition,
+  fields: Fields,
+  refuse: Refuse
+): IndexDefinition {
   const { key, where = {}, with: carried = [] } = definition
   const lists = new Set<string>()
   const types: Record<string, IndexType> = {}

@@ -28,7 +28,7 @@ export function checkInitialValues(chain: readonly Declared[]): void {
   // The object that onPut returns replaces the initial values.
   if (creators.some(returnsValue)) return
   const initial = initialValuesIn(chain)
-  const inCreators = creators.flatMap(nodesOfThis)
+  const inCreators = creators.flatMap(usesOfThis)
   for (const { name, value, module, isInConstructor } of initial) {
     // A field is skipped if other code may replace its value before the instance is first stored.
     if (initial.some((other) => other.name === name && other.value !== value)) continue
@@ -52,12 +52,12 @@ function returnsValue(node: Node): boolean {
 }
 
 /** The uses of `this` below a node: `this.a`, `this.m(…)`, or `f(this)`. */
-function nodesOfThis(node: Node): Node[] {
+function usesOfThis(node: Node): Node[] {
   const children = childrenOf(node)
   if (node.type === 'CallExpression' && fieldOf(node.callee) !== undefined) return [node]
   return children.some(({ type }) => type === 'ThisExpression')
     ? [node]
-    : children.flatMap(nodesOfThis)
+    : children.flatMap(usesOfThis)
 }
 
 /**
@@ -118,7 +118,7 @@ function problemIn(typed: Node, module: Module, constants: Map<string, Node>): P
     case 'NewExpression': {
       const callee = module.textOf(node.callee)
       if (module.binding(node.callee) !== undefined) return undefined
-      if (callee === 'Date' && node.arguments.some((part) => isNoTime(part, module)))
+      if (callee === 'Date' && node.arguments.some((part) => isInvalidDateArgument(part, module)))
         return ['an invalid Date', NO_VALUE_YET]
       if (callee === 'Map' || callee === 'Set') return first(node.arguments)
       return NOT_VALUES.test(callee) && !CONVERTED.test(callee)
@@ -134,7 +134,7 @@ function problemIn(typed: Node, module: Module, constants: Map<string, Node>): P
  * Whether an argument of `new Date` is certainly invalid. Engines differ in the texts that they
  * accept, but none accepts one without a digit.
  */
-function isNoTime(node: Node, module: Module): boolean {
+function isInvalidDateArgument(node: Node, module: Module): boolean {
   return node.type === 'StringLiteral'
     ? !/\d/.test(node.value)
     : NOT_FINITE.test(module.textOf(node))

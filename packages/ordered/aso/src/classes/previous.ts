@@ -28,13 +28,11 @@ export function changesPrevious(chain: readonly Declared[]): boolean {
     if (node?.type === 'Identifier') return parts.has(node.name)
     if (node?.type === 'LogicalExpression') return isPart(node.left)
     if (node?.type === 'CallExpression')
-      return isOfObject(node.callee, 'values') && isPart(node.arguments[0])
-    return (
-      !!node &&
-      (isMember(node)
-        ? isPart(node.object)
-        : 'expression' in node && isPart(node.expression as Node))
-    )
+      return isObjectMethod(node.callee, 'values') && isPart(node.arguments[0])
+    if (!node) return false
+    if (isMember(node)) return isPart(node.object)
+    // A wrapper, such as `previous.items!` or a cast.
+    return 'expression' in node && isPart(node.expression as Node)
   }
   // Only the objects inside `previous` are shared with `this`, so a change of `previous` itself
   // does not count.
@@ -53,7 +51,7 @@ export function changesPrevious(chain: readonly Declared[]): boolean {
     if (node.type !== 'CallExpression' && node.type !== 'OptionalCallExpression') return
     const { callee } = node
     const [first] = node.arguments
-    isChanged ||= isOfObject(callee, 'assign') && isInner(first)
+    isChanged ||= isObjectMethod(callee, 'assign') && isInner(first)
     if (!isMember(callee) || !isPart(callee.object)) return
     isChanged ||= CHANGING.test(propertyOf(callee))
     if (propertyOf(callee) === 'forEach' && first !== undefined && 'params' in first)
@@ -64,7 +62,8 @@ export function changesPrevious(chain: readonly Declared[]): boolean {
   return isChanged || !usesThis
 }
 
-function isOfObject(callee: Node, method: string): boolean {
+/** Whether the callee is this function of the global `Object`, such as `Object.assign`. */
+function isObjectMethod(callee: Node, method: string): boolean {
   return isMember(callee) && nameOf(callee.object) === 'Object' && propertyOf(callee) === method
 }
 
