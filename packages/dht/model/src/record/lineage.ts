@@ -109,6 +109,7 @@ export function namesOf(version: Version): readonly Dot[] {
   return [version.dot, originalOf(version), ...writesOf(version)]
 }
 
+/** Whether the version is derived, and all clients' writes behind it were superseded (rule 2). */
 export function isRemnant(version: Version): boolean {
   return derivationOf(version)?.writes.length === 0
 }

@@ -23,7 +23,7 @@ export class OperationBudget {
     this.#rate = { size: max, gain: max, everyMs: fillsMs }
   }
 
-  /** What is left of a name's operations. */
+  /** @param name whose bucket it is: the key of an object, or the id of an owning node */
   left(name: string, now: Millis): number {
     return this.#buckets.get(name)?.refill(now) ?? this.max
   }

@@ -23,7 +23,7 @@ import type { Invocation, Outcome } from '../handlers/invocation.ts'
 import { stateToUpgrade } from '../old-data/lost-progress.ts'
 import { type EventFacts, invoke, orFailure, propertiesOf, type Step } from '../steps/step.ts'
 import { MIGRATIONS_FIELD } from './migration-progress.ts'
-import { withEarlierProgress } from './migrations.ts'
+import { restoreDroppedMigrations } from './migrations.ts'
 import { classFieldsOf, planUpgrade, TRIAL_PAYLOAD, upgradeInput } from './upgrade-plan.ts'
 
 export interface Upgraded {
@@ -121,6 +121,7 @@ export function nextUpgradeRun(
     const state = upgradeInput(previous, trial.state, plan, fields)
     return { code, parts: { incoming, state, payload: encodeValue(plan) } }
   }
+  // An onUpgrade that the former code had too may repeat a rename (../events/leftovers.ts).
   const isRepeated = formerFields?.hasOnUpgrade && fields.hasOnUpgrade
   const checked = isRepeated
     ? unlessReverting(renamed, upgrade, {
@@ -129,7 +130,7 @@ export function nextUpgradeRun(
       })
     : upgrade
   return ended(
-    withEarlierProgress(incoming, checked.ok && removed ? { ...checked, removed } : checked),
+    restoreDroppedMigrations(incoming, checked.ok && removed ? { ...checked, removed } : checked),
     2
   )
 }

@@ -49,7 +49,7 @@ import {
 import { deploys, isForWatcher, isRead, type TurnRequest } from '../turns/turn-request.ts'
 import { afterUpgrades } from '../versions/distinct-versions.ts'
 import { classUpgrade, isTransient } from './class-upgrade.ts'
-import { keepsCode, stateWith } from './runs.ts'
+import { keepsCode, stateToStore } from './runs.ts'
 
 type CallFacts = EventFacts<GetOrCall>
 
@@ -137,7 +137,7 @@ function createStep(facts: CallFacts, terms: InstanceTerms): Step {
     kind: 'value',
     code: { ...code, handlers },
     ...firstTimers({ ...code, handlers }, timers, facts),
-    state: stateWith(created, terms),
+    state: stateToStore(created, terms),
     born: newIncarnation(facts),
     owner: caller.id,
     writtenAt: now
@@ -196,7 +196,7 @@ function upgradedVersion(
   outcome: Succeeded,
   terms: ClassVersion
 ): Sibling {
-  const [{ handlers, removed }, state] = [outcome, stateWith(outcome, terms)]
+  const [{ handlers, removed }, state] = [outcome, stateToStore(outcome, terms)]
   const code = { ...codeOf(terms), handlers, ...(removed && { removed }) }
   // Siblings keep their times, by which a merge may choose the latest write.
   const writtenAt = isOrdered(facts.key) ? facts.now : version.writtenAt
@@ -244,6 +244,7 @@ function callStep(facts: CallFacts, { mode }: InstanceTerms): Step {
   if (mode === 'upgrade') return storeMergedStep(facts)
   const step = getStep(facts)
   if (step.do === 'invoke' || !isInConflict(facts)) return step
+  // In a conflict, only a write that tells its caller nothing may succeed (../events/conflict.ts).
   const hasOnlyRead = outcomes.every((one) => one.ok && !hasSideEffects(one))
   return hasOnlyRead || outcomes.some(isAnswer) ? { do: 'fail', failure: IN_CONFLICT } : step
 }
@@ -254,6 +255,7 @@ function callStep(facts: CallFacts, { mode }: InstanceTerms): Step {
  */
 function removeStep(facts: CallFacts, terms: InstanceTerms): Step {
   const { now, quorum } = facts
+  // Older than the next version means: up to and including the removed one.
   const live = facts.live.filter((version) =>
     isOlder(version, { ...terms, version: terms.version + 1 })
   )

@@ -42,7 +42,10 @@ export function migrationTimerOf<T extends Pick<Timer, 'name'>>(
   return timers.find(({ name }) => name === MIGRATION_TIMER)
 }
 
-/** Whether the bundle of a class has the code that runs migrations. */
+/**
+ * Whether the bundle of a class has the code that runs migrations. The text is the end of the key
+ * under which ordered/aso/src/guest/migrations.js defines its hooks.
+ */
 export function hasMigrations(code: string): boolean {
   return code.includes('"halley.migrations")]:')
 }

@@ -13,37 +13,41 @@ import {
 } from './migration-progress.ts'
 
 /**
- * The outcome of a handler, with the progress reset to what it was before the handler ran. Only a
- * batch of a migration may advance the progress. Upgrades use `withEarlierProgress` instead.
+ * The outcome of a handler, without the changes that it may not make to the progress. Only a batch
+ * of a migration may advance the progress. For upgrades, class-upgrade.ts guards it.
  */
-export function withProgressKept(
+export function guardProgress(
   { event, source, state, timer }: Invocation,
   outcome: Outcome
 ): Outcome {
   if (!outcome.ok || state === undefined || event === 'upgrade') return outcome
-  // The state that onUpdate leaves could have a progress from the put.
   const isUpdate = event === 'update'
-  if (
-    !(isUpdate ? outcome.decision === 'keep' : hasSideEffects(outcome)) ||
-    parseStub(source) === undefined
-  )
-    return outcome
-  if (timer?.name === MIGRATION_TIMER) return withEarlierProgress(state, outcome)
+  const mayBeStored = isUpdate ? outcome.decision === 'keep' : hasSideEffects(outcome)
+  if (!mayBeStored) return outcome
+  // Only instances have migrations. Their stored code is a stub that names their class.
+  const isInstance = parseStub(source) !== undefined
+  if (!isInstance) return outcome
+  const isBatch = timer?.name === MIGRATION_TIMER
+  if (isBatch) return restoreDroppedMigrations(state, outcome)
   const before = migrationProgressOf(state)
-  return before === undefined && !isUpdate ? outcome : withProgress(outcome, before)
+  // An onUpdate may copy the value of a client's put into the state, and that value may contain the
+  // hidden field. So an update is checked even if the instance has no progress to protect.
+  const needsCheck = before !== undefined || isUpdate
+  return needsCheck ? overwriteProgress(outcome, before) : outcome
 }
 
 /**
- * The outcome of an upgrade or a batch. It keeps the progress of the migrations that its code does
- * not declare.
+ * The outcome of an upgrade or a batch, with the progress of each migration that `state` had and
+ * the outcome lacks. Code may drop the migrations that it does not declare.
  */
-export function withEarlierProgress(state: EncodedValue, outcome: Outcome): Outcome {
+export function restoreDroppedMigrations(state: EncodedValue, outcome: Outcome): Outcome {
   const before = migrationProgressOf(state)
   if (!outcome.ok || before === undefined) return outcome
-  return withProgress(outcome, { ...before, ...migrationProgressOf(outcome.state) })
+  return overwriteProgress(outcome, { ...before, ...migrationProgressOf(outcome.state) })
 }
 
-function withProgress(outcome: Outcome, progress: MigrationProgress | undefined): Outcome {
+/** The outcome with exactly this progress in its state, or with none if that is undefined. */
+function overwriteProgress(outcome: Outcome, progress: MigrationProgress | undefined): Outcome {
   if (!outcome.ok || isSame(migrationProgressOf(outcome.state), progress)) return outcome
   return { ...outcome, state: stateWithProgress(outcome.state, progress), stateChanged: true }
 }
@@ -54,6 +58,7 @@ function isSame(a: MigrationProgress | undefined, b: MigrationProgress | undefin
   return names.length === Object.keys(b).length && names.every((name) => a[name] === b[name])
 }
 
+/** Encodes the state again with this progress, or without the hidden field if that is undefined. */
 export function stateWithProgress(
   state: EncodedValue,
   progress: MigrationProgress | undefined

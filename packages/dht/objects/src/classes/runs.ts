@@ -32,8 +32,10 @@ import type { TurnRequest } from '../turns/turn-request.ts'
 export function keepsCode(instance: Sibling, request: TurnRequest): boolean {
   if (!hasRunHandlers(instance.code?.handlers)) return false
   const { isRestarting, expiredEnd, endedAt, state, cleanupError } = propertiesOf(instance) ?? {}
-  if (endedAt === undefined || (state !== 'failed' && !cleanupError)) return isRestarting !== true
-  return !calls(request, 'resume') && !(expiredEnd === endedAt && calls(request, 'start'))
+  const hasFailed = endedAt !== undefined && (state === 'failed' || Boolean(cleanupError))
+  if (!hasFailed) return isRestarting !== true
+  const hasExpired = expiredEnd === endedAt
+  return !calls(request, 'resume') && !(hasExpired && calls(request, 'start'))
 }
 
 /** The payload of a call is `[method, ...args]`. */
@@ -47,7 +49,7 @@ function calls(request: TurnRequest, method: string): boolean {
  * which version of the workflow it runs. The code does not know the number that its deploy got, so
  * the node adds that to the state.
  */
-export function stateWith(outcome: Succeeded, { version }: ClassVersion): EncodedValue {
+export function stateToStore(outcome: Succeeded, { version }: ClassVersion): EncodedValue {
   if (!hasRunHandlers(outcome.handlers)) return outcome.state
   return encodeValue({ ...propertiesOf(outcome), version }, 'the state', PLAIN_VALUE_BYTES)
 }

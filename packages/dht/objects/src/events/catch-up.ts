@@ -177,6 +177,8 @@ function withOtherVersions(facts: EventFacts, step: CommitStep, failures: readon
   const written = step.edits.flatMap(({ content }) => (content?.kind === 'value' ? content : []))
   const orphans = step.edits.length === 0 ? [] : orphansOf(facts, [...untouched, ...written])
   const others = [
+    // Only a background event stores why an upgrade has failed, and not for versions that it
+    // deletes.
     ...(isBackground(request) && orphans.length === 0 ? failures : []),
     ...unstored.map((version) => storingEdit(facts, version))
   ]

@@ -92,7 +92,7 @@ export function withResolution(facts: EventFacts<PutRequest>): EventFacts<PutReq
   if (versions.length < 2 || !versions.every(mayDiscard)) return facts
 
   const { state, tracked } = mergedStateParts(versions, (merged, types) =>
-    withLongestLifetime(facts, withUndeclaredOf(host, merged, types), versions)
+    withLongestLifetime(facts, withMergedCrdtFields(host, merged, types), versions)
   )
   const resolved = combine(
     { host, members: versions },
@@ -104,7 +104,7 @@ export function withResolution(facts: EventFacts<PutRequest>): EventFacts<PutReq
 }
 
 /** The state of `version`, with the fields that have a crdt type taken from `merged`. */
-function withUndeclaredOf(
+function withMergedCrdtFields(
   version: Sibling,
   merged: EncodedValue,
   types?: RecordDeclaration

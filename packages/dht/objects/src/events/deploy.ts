@@ -83,6 +83,8 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
   for (const version of former) {
     const upgraded = upgrade(facts, version, newCode, usedOutcomes, loaded)
     if ('next' in upgraded) return upgraded.next
+    // An onUpgrade that the former code had too may repeat a rename (leftovers.ts). For a class,
+    // class-upgrade.ts has checked that.
     const isRepeated = handles(version, 'onUpgrade') && !isClass(code)
     const checked = isRepeated
       ? unlessReverting(version, upgraded.outcome, {

@@ -20,13 +20,16 @@ export function unlessReverting(
   const [before, after] = [fieldsOf(previous), fieldsOf(outcome)]
   const isDeclared = new Set(declared)
   const words = new Set(source.match(/#?[\p{ID_Continue}$]+/gu))
+  /** The name of each leftover, by its value. */
   const leftovers = new Map<string, string>()
   for (const [name, value] of before)
     if (words.has(name) && !isDeclared.has(name) && after.get(name) === value)
       leftovers.set(value, name)
   for (const [name, value] of after) {
     const leftover = leftovers.get(value)
-    if (leftover === undefined || (before.get(name) ?? value) === value) continue
+    // A field that had no value before loses nothing.
+    const isOverwritten = before.has(name) && before.get(name) !== value
+    if (leftover === undefined || !isOverwritten) continue
     const message = `onUpgrade would overwrite ${name} with the old value of ${leftover}, which an earlier deploy has left in the state. It runs at every deploy, so remove that assignment, and delete this[${JSON.stringify(leftover)}]`
     return { ok: false, failure: { code: 'VALUE_INVALID', message }, usage: outcome.usage }
   }

@@ -59,7 +59,9 @@ export function withChosenLifetime(
   hasRival: boolean
 ): Sibling {
   const chosen = withLifetimeOfMerge(merged, chosenEnd(facts, merged, members))
-  return hasRival && latestExpiry([merged, chosen]) === merged.expiresAt ? merged : chosen
+  if (!hasRival) return chosen
+  const isProlonged = latestExpiry([merged, chosen]) !== merged.expiresAt
+  return isProlonged ? chosen : merged
 }
 
 function chosenEnd(

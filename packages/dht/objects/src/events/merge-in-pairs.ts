@@ -10,14 +10,11 @@ import { type Failure, isRemnant, type Sibling } from '@halley/model'
 import type { EventFacts, Step } from '../steps/step.ts'
 import { hasSay } from '../versions/rivals.ts'
 
-/**
- * What has become of a group of versions. With neither `merged` nor `failure`, they have too many
- * timers between them.
- */
+/** What has become of a group of versions. */
 export interface MergeResult {
   readonly group: readonly Sibling[]
+  /** Absent if onMerge has failed, or if the versions have too many timers between them. */
   readonly merged?: Sibling | undefined
-  /** Why onMerge has failed. */
   readonly failure?: Failure | undefined
 }
 
@@ -41,7 +38,9 @@ const TOO_MUCH_WORK: ReadonlySet<string> = new Set([
 ])
 
 function isTooLarge({ merged, failure }: MergeResult): boolean {
-  return merged === undefined && (failure === undefined || failure.code === 'STATE_TOO_LARGE')
+  if (merged !== undefined) return false
+  const hasTooManyTimers = failure === undefined
+  return hasTooManyTimers || failure.code === 'STATE_TOO_LARGE'
 }
 
 function isTooMuchWork({ failure }: MergeResult): boolean {
@@ -76,15 +75,16 @@ function inPairs<S extends EventFacts>(
   hasGrown = false
 ): Step {
   const last = versions.at(-1) as Sibling
-  // Stop when only outranked rivals (../versions/rivals.ts) are left, which come first in the list.
-  // Merging two of them would make a new incarnation, which nothing outranks.
+  // Stop when only outranked rivals are left, which come first in the list. They are other objects
+  // that have lost the key to this one (../versions/rivals.ts). They give their states to a merge
+  // with the object, but decide nothing. In a pair without the object, they would merge as equals.
   if (versions.length < 2 || !hasSay(facts, last)) return next(facts)
   return merge(facts, [versions.slice(-2)], ({ facts: after, results }) => {
     const result = results[0] as MergeResult
     if (result.merged !== undefined) {
-      const grown = withOwnTime(result.merged)
+      const grown = withoutLineage(result.merged)
       const remaining = [...versions.slice(0, -2), grown]
-      return inPairs(withVersion(after, result.merged, grown), remaining, merge, next, true)
+      return inPairs(withVersionReplaced(after, result.merged, grown), remaining, merge, next, true)
     }
     // If the very first pair is too much work, onMerge may have an endless loop. Then no further
     // pair is tried, because each would use up the whole limit again.
@@ -94,16 +94,18 @@ function inPairs<S extends EventFacts>(
 }
 
 /**
- * The merged version without its lineage (model/src/record/lineage.ts), unless it is a remnant. The
- * lineage has the write time of only one member, and the next pair has to see the time of the
- * latest write of all.
+ * Prepares a merged version for the next pair, whose onMerge has to see the time of the latest
+ * write of all members. That time is in `writtenAt`. But a lineage (model/src/record/lineage.ts)
+ * overrides it with the time of only one member, so the lineage is removed.
+ *
+ * A remnant keeps its lineage, because nothing else shows that it continues no client's write.
  */
-function withOwnTime(merged: Sibling): Sibling {
+function withoutLineage(merged: Sibling): Sibling {
   const { lineage: _, ...version } = merged
   return isRemnant(merged) ? merged : version
 }
 
-function withVersion<S extends EventFacts>(facts: S, before: Sibling, after: Sibling): S {
+function withVersionReplaced<S extends EventFacts>(facts: S, before: Sibling, after: Sibling): S {
   const made = new Map(facts.made).set(after, facts.made.get(before) ?? [])
   return {
     ...facts,

@@ -157,7 +157,7 @@ export function storeMergedStep(facts: EventFacts): Step {
 }
 
 /** The outcomes of the merges that ran before the event's own handlers. */
-export function mergedBy({ request, live, outcomes }: EventFacts): readonly Outcome[] {
+export function mergeOutcomes({ request, live, outcomes }: EventFacts): readonly Outcome[] {
   if (deploys(request)) return []
   const { op } = request
   const handler = op === 'put' ? 'onUpdate' : op === 'tick' ? 'onTimer' : undefined

@@ -32,7 +32,7 @@ import { REPLICATION_OPTIONS } from '../handlers/misspelt-code.ts'
 import type { ObjectsOptions } from '../options.ts'
 import type { CommitStep, EventFacts, Step } from '../steps/step.ts'
 import { hasRivals, hasSay } from '../versions/rivals.ts'
-import { mergedBy } from './merge.ts'
+import { mergeOutcomes } from './merge.ts'
 import {
   areEqual,
   type Choice,
@@ -95,7 +95,7 @@ function editWithReplication(edit: Edit, facts: EventFacts): Edit {
     content: {
       ...rest,
       ...defined({ quorum: own, expiresAt: expiryOf(choice, edit, parents, facts) }),
-      ...interval(choice, content, facts)
+      ...selectionTimers(choice, content, facts)
     }
   }
 }
@@ -110,7 +110,7 @@ function parentsOf({ born }: Content, { supersedes }: Edit, facts: EventFacts): 
 }
 
 function isMerged({ state }: Content, facts: EventFacts): boolean {
-  return mergedBy(facts).some((outcome) => outcome.ok && outcome.state === state)
+  return mergeOutcomes(facts).some((outcome) => outcome.ok && outcome.state === state)
 }
 
 /**
@@ -155,7 +155,7 @@ function expiryOf(
   facts: EventFacts
 ): Millis | undefined {
   if (lifetime === undefined) return content?.expiresAt
-  const end = endAt(lifetime, facts)
+  const end = endIfSetNow(lifetime, facts)
   const hasChosen = (version: Pick<Content, 'state'>): boolean =>
     areEqual(choiceOf(version)?.lifetime, lifetime)
   // The handler may have begun with a merge of the parents, which keeps the lifetime of one, or
@@ -169,18 +169,19 @@ function expiryOf(
 }
 
 /** When the lifetime ends if this event sets it. Undefined if it never does. */
-function endAt(lifetime: Value, { options, now }: EventFacts): Millis | undefined {
+function endIfSetNow(lifetime: Value, { options, now }: EventFacts): Millis | undefined {
   const { lifetimeLeastMs, lifetimeMostMs } = options
   if (!isAbsolute(lifetime))
     return now + durationBetween('lifetime', lifetime, lifetimeLeastMs, lifetimeMostMs)
   const end = endOf(lifetime, now)
+  // Called only for its check: it throws if the end is further away than this node allows.
   if (end !== undefined && end > now)
     durationBetween('lifetime', Math.ceil(end - now), 1, lifetimeMostMs)
   return end
 }
 
 /** The timers with `replicas` set to the interval `every`, or `{}` if nothing changes. */
-function interval(
+function selectionTimers(
   { every }: Choice,
   { code, timers }: Content,
   facts: EventFacts

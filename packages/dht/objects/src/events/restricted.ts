@@ -55,10 +55,9 @@ export function shouldDecline(
   if (live.length === 0 && !isHome && list.length >= REPLICAS) return true
   if (request.op === 'get' && needsNoHandler(request, live)) return false
   const mayRun = isForWatcher(request) || isHome
-  return (
-    !mayRun ||
-    (request.op === 'put' ? live.some(({ code }) => code !== undefined) : wouldMerge(live))
-  )
+  if (!mayRun) return true
+  // Only the coordinator runs onUpdate and onMerge.
+  return request.op === 'put' ? live.some(({ code }) => code !== undefined) : wouldMerge(live)
 }
 
 /** The outcome, or a refusal if only the coordinator may run such a handler. */

@@ -206,8 +206,8 @@ function hasConnections({ attachments }: Invocation, { attached = [] }: Succeede
 }
 
 /**
- * Lets a room's timer be due after 100 ms, because the loop of a game needs more than one tick a
- * second.
+ * Lets a room's timer be due after TIMER_EVERY_MS, because the loop of a game needs more than one
+ * tick a second.
  */
 function asInRoom(action: TimerAction): TimerAction {
   if (action.type !== 'set' || action.at !== undefined) return action
@@ -238,6 +238,8 @@ function timerOf(
 ): Timer {
   const span = on === 'replica' && every !== undefined ? 0 : (every ?? after ?? 0)
   const wanted = (at ?? now + (after ?? every ?? 0)) + jitterOf(`${name}\n${key}`, span)
+  // A timer is due in the future: after the node's minimum delay, or 1 ms if it is exempt
+  // (`asInRoom`).
   const due = Math.round(Math.max(wanted, now + (isExact ? 1 : options.timerLeastMs)))
   return { name, due, ...(every === undefined ? {} : { every }), on }
 }

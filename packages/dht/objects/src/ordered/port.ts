@@ -1,5 +1,5 @@
-// The rules that only ordered objects have, as this core sees them. They are pure functions, and
-// ordered/order/src/events implements them.
+// The rules in which ordered objects differ from always-writable ones, as this core sees them. They
+// are pure functions, and ordered/order/src/events implements them.
 import type { DestinationUsers, Sending } from '@halley/model'
 import type { Invocation, Outcome } from '../handlers/invocation.ts'
 import type { CommitStep, EventFacts, Step } from '../steps/step.ts'

@@ -20,7 +20,7 @@ import type { Mutable } from '@halley/basics'
 import { type Failure, isOrdered, type NodeId } from '@halley/model'
 import type { Trigger } from '../budgets/spending.ts'
 import { withoutVoidEffects } from '../classes/class-upgrade.ts'
-import { withProgressKept } from '../classes/migrations.ts'
+import { guardProgress } from '../classes/migrations.ts'
 import { withRecordedChanges } from '../events/crdt.ts'
 import { checkMergedLifetime } from '../events/lifetime-of-merge.ts'
 import { checkCreation } from '../events/put.ts'
@@ -262,7 +262,7 @@ function checkOutcome(
   checked = checkMergedLifetime(invocation, checked)
   checked = checkCreation(invocation, checked)
   checked = checkSelection(invocation, checked)
-  checked = withProgressKept(invocation, checked)
+  checked = guardProgress(invocation, checked)
   const { limits, deployedLimits } = turn.options
   checked = withRecordedChanges(
     invocation,
