@@ -5,8 +5,8 @@
 // is "set aside" is no longer served, but stays on the disk for the operator.
 //
 // 1. The object was deleted or has expired, and the grace time has passed.
-// 2. The copy is older than the grace time, no home knows any of its versions, each of them has
-//    been superseded, and it is set aside.
+// 2. The copy is older than the grace time, no home that stayed up knows any of its versions, each
+//    of them has been superseded, and it is set aside.
 // 3. The copy is from before the node slept past the grace time, no home that stayed up knows any
 //    of its versions, enough homes were up ever since it was written, and it is set aside.
 // 4. On an open network, the copy is older than the grace time, and two homes have superseded all

@@ -27,8 +27,8 @@ import { bestMargin, type MemberChange, mayLeaveInSilence } from './margins.ts'
 import { isTick, TICKS } from './programs.ts'
 
 /**
- * The time limits: for all groups to serve, for one request, and for the last stage, which includes
- * a ring's removal of dead nodes.
+ * The time limits: for all groups to serve, for one request, and for the stage `tidy`, which
+ * includes a ring's removal of dead nodes.
  */
 const SERVING_MS = 15_000
 const REQUEST_MS = 5_000
@@ -263,6 +263,8 @@ export class Aftermath {
     )
     // A leaving node keeps its memberships until another node joins.
     if (leaving !== undefined && this.#lacksSuccessor) return undefined
+    // `G` begins the keys of all groups. After a group's number, `l` is its log, and `dr` its
+    // receipts.
     if (leaving !== undefined && countKeys(leaving, 'G') > 0)
       return `${leaving.id} is leaving, and still has data of groups`
     for (let group = 0; group < orderedGroups; group++) {

@@ -19,7 +19,7 @@ import type { Moment } from './eavesdropper.ts'
 const LAGGING_MS = 1_200
 
 /** Longer than any election timeout. */
-const TIMEOUT_MS = 2_300
+const PAST_ELECTION_TIMEOUT_MS = 2_300
 
 /** Makes new clients read every key at the node, after `afterMs`. */
 type Read = (node: NodeId, afterMs: number) => void
@@ -90,7 +90,10 @@ export function takeAim(
     faults.strike({ atMs: 0, do: 'cut', from, to, forMs })
     faults.strike({ atMs: 0, do: 'cut', from: to, to: from, forMs })
     faults.strike({ atMs: 0, do: 'crash', node: leader, forMs: 1 })
-    agenda.after(2, () => faults.strike({ atMs: 0, do: 'stall', node: leader, forMs: TIMEOUT_MS }))
+    // The crash lasts 1 ms, so the pause begins just after the restart.
+    agenda.after(2, () =>
+      faults.strike({ atMs: 0, do: 'stall', node: leader, forMs: PAST_ELECTION_TIMEOUT_MS })
+    )
   }
 
   /** Makes a follower lose entries that only it and the leader have, and cuts off the leader. */

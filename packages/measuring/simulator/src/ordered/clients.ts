@@ -3,10 +3,11 @@
 // the same id through the next node, as packages/interfaces/client does.
 //
 // A step is one planned request (../plan/plan.ts). Its `tag` is a text that no other step writes,
-// and each object holds a list of tags, its `items`. A step that is `knowing` sends the context
-// that the client last saw, and one that is `matching` makes that context a condition. A put to a
-// list is an update. If that finds no list, the client creates one in a further call, which has the
-// condition that there is no object (`absent`).
+// and each object holds the tags that were written to it, its `items`. A step that is `knowing`
+// sends the context that the client last saw, and one that is `matching` makes that context a
+// condition. A put to an object with code (programs.ts) is an update, which appends its tag. If
+// that finds no object, the client creates one in a further call, which has the condition that
+// there is none (`absent`).
 
 import type { Millis } from '@halley/basics'
 import {
@@ -88,14 +89,14 @@ export class OrderedClient extends PlannedClient {
   }
 
   protected take(step: ClientStep, id: string): void {
-    if (step.listed !== undefined && isOrdered(step.key)) return this.#list(step, id, step.listed)
+    if (step.listed !== undefined && isOrdered(step.key))
+      return this.#readPage(step, id, step.listed)
     const { agenda, hosts } = this.world
     const known = step.knowing || step.matching ? this.#known.get(step.key) : undefined
-    const request = this.#request(
-      step,
-      known?.context,
-      hosts.get(step.node)?.agreedTime ?? this.timeAt(step.node)
-    )
+    // A lifetime counts from the time that the nodes agree on. A node that has yet to join has no
+    // host, so `timeAt` gives the true time.
+    const now = hosts.get(step.node)?.agreedTime ?? this.timeAt(step.node)
+    const request = this.#request(step, known?.context, now)
     const end = Number.POSITIVE_INFINITY
     const call: Call = {
       id,
@@ -140,9 +141,10 @@ export class OrderedClient extends PlannedClient {
       if (isOver) return
       isOver = true
       call.response = response
-      if (wasSent && (response?.ok !== false || mayHaveRun(response.failure))) call.isVoid = false
-      if (attempt >= retries || (response !== undefined && !isTransient(response)))
-        return this.#done(call)
+      const didNothing = !wasSent || (response?.ok === false && !mayHaveRun(response.failure))
+      if (!didNothing) call.isVoid = false
+      const isFinalAnswer = response !== undefined && !isTransient(response)
+      if (isFinalAnswer || attempt >= retries) return this.#done(call)
       const nodes = this.#plan.nodes
       const next = nodes[(nodes.indexOf(node) + 1) % nodes.length] as NodeId
       world.agenda.after(attempt * BACKOFF_MS, () => this.#attempt(call, sent, next, attempt + 1))
@@ -151,6 +153,7 @@ export class OrderedClient extends PlannedClient {
       call.answers.push({ attempt, response })
       if (!isLost) endAttempt(response)
     }
+    // To a node, 0 means a first attempt. So a retry adds 1, even if no simulated time has passed.
     const elapsedMs = attempt === 0 ? 0 : Math.ceil(world.agenda.now - start) + 1
     const caller = {
       id: node,
@@ -175,9 +178,9 @@ export class OrderedClient extends PlannedClient {
       const tag = response.op === 'get' ? itemsOf(response)?.[0] : step.tag
       this.#known.set(step.key, { context: response.context, tag: tag ?? '' })
     }
-    const isListAbsent =
+    const foundNoObject =
       response?.ok === false && response.failure.code === 'NOT_FOUND' && step.op === 'put'
-    if (isListAbsent) this.take({ ...step, tag: `${step.tag}b`, absent: true }, `${call.id}b`)
+    if (foundNoObject) this.take({ ...step, tag: `${step.tag}b`, absent: true }, `${call.id}b`)
     else this.begin()
   }
 
@@ -213,7 +216,7 @@ export class OrderedClient extends PlannedClient {
    * Lists a page of the objects in the key's group. The page goes into the history as a read of
    * each key that it covers.
    */
-  #list(step: ClientStep, id: string, limit: number): void {
+  #readPage(step: ClientStep, id: string, limit: number): void {
     const world = this.world
     if (!world.hosts.has(step.node)) return this.begin()
     const groups = this.#plan.world.node.orderedGroups
@@ -233,8 +236,9 @@ export class OrderedClient extends PlannedClient {
       for (const { key } of this.#plan.keys) {
         if (!isOrdered(key) || groupOf(key, groups) !== group || unread.includes(bareKey(key)))
           continue
-        if (next !== undefined && Buffer.compare(Buffer.from(bareKey(key)), Buffer.from(next)) > 0)
-          continue
+        const isBeyondPage =
+          next !== undefined && Buffer.compare(Buffer.from(bareKey(key)), Buffer.from(next)) > 0
+        if (isBeyondPage) continue
         const { context = {}, siblings = [] } =
           objects.find((one) => one.key === bareKey(key))?.record ?? {}
         const replies = siblings.map(({ state, dot }) => ({ value: state, dot }))
@@ -281,10 +285,18 @@ export function isDecision(response: ClientResponse): boolean {
   return response.ok || REJECTIONS.includes(response.failure.code)
 }
 
+/**
+ * A node sets `details.outcome` (to 'unknown') if the request may have taken effect, or still may.
+ */
 function mayHaveRun({ code, details }: Failure): boolean {
   return details?.outcome !== undefined || ['TIMEOUT', 'NO_REPLY', ...REJECTIONS].includes(code)
 }
 
+/**
+ * Whether a retry may get another answer. A TIMEOUT with `details.outcome` is final: the node has
+ * refused to run a retry, because an earlier attempt may have run (OUTCOME_UNKNOWN in
+ * dht/model/src/requests/failure.ts).
+ */
 function isTransient(response: ClientResponse): boolean {
   if (response.ok || response.failure.code === 'NO_REPLY') return false
   const { code, details } = response.failure

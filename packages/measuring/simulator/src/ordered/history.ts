@@ -158,6 +158,7 @@ function clockSlack(plan: Plan): Millis {
     (sum, step) => sum + (step.do === 'clock' ? Math.min(most, Math.abs(step.byMs)) : 0),
     0
   )
+  // Twice the error of one clock, because two leaders may err in opposite directions.
   return 2 * (steps + Math.max(...clocks.map(({ offsetMs }) => Math.abs(offsetMs)))) + DRIFT_MS
 }
 

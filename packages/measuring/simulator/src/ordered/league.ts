@@ -146,6 +146,7 @@ export class League extends Workload {
       const found = page
         ?.filter(({ id }) => scan.has(id))
         .map(({ id, fields }) => `${fields[field]} ${id}`)
+      // RANKS has an entry for a player's last item, and ITEMS one for each item.
       const expected = [...scan]
         .flatMap(([id, items]) =>
           [...new Set(items.slice(definition === RANKS ? -1 : 0))].map((item) => `${item} ${id}`)

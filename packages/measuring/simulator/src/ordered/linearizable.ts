@@ -55,6 +55,7 @@ export function findAnomaly(operations: readonly Operation[]): string | undefine
     const isOverdue = state?.expires !== undefined && next.start > state.expires[1]
     const after = isOverdue ? IMPOSSIBLE : next.apply(state)
     if (after !== IMPOSSIBLE) return yield [after, done | (bits.get(next) as bigint)]
+    // The object may have expired before `next` ran.
     if (state?.expires !== undefined && state.expires[0] <= until)
       yield* outcomes(next, undefined, done, until, depth)
     if (depth >= OPTIONAL_IN_A_ROW) return

@@ -112,6 +112,7 @@ function withRows(handler: Handlers[string]): Handlers[string] {
 }
 
 function rowsOf(items: readonly string[]): Row[] {
+  // Adding 1,000 gives all numbers four digits, so the keys sort in the order of the items.
   const rows = items.map((value, at) => ({ key: `item/${1_000 + at}`, value }))
   return items.length === 0 ? [] : [...rows, { key: `length/${items.length}`, value: null }]
 }

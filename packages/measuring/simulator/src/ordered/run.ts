@@ -192,19 +192,19 @@ function checkAvailable(
   // - There is a fault, and the groups have fewer than three members, or it hits several nodes.
   const trouble = links.loss + links.latency.slowChance + disk.storeFails + disk.storing.slowChance
   const [fault, ...others] = faults
-  const isFormed =
-    (history[0]?.start ?? 0) + 3_000 < FOUNDING_MS + (fault?.atMs ?? Number.POSITIVE_INFINITY)
+  const firstRequestAt = history[0]?.start ?? 0
+  const faultAt = FOUNDING_MS + (fault?.atMs ?? Number.POSITIVE_INFINITY)
+  const isFormed = firstRequestAt + 3_000 < faultAt
   // A bank is so busy that a member may fall behind a short log. Its snapshot, in tiny pieces, then
   // takes longer than a request waits.
   const copiesSlowly =
     node.destinations !== undefined && node.logEntries <= 20 && node.pieceBytes <= 2_000
   if (trouble > 0 || others.length > 0 || !isFormed || copiesSlowly) return []
   const spared = nodes.filter((id) => fault === undefined || isSpared(id, fault))
-  if (
-    fault !== undefined &&
-    (Math.min(founders, node.quorum.n) < 3 || spared.length < nodes.length - 1)
-  )
-    return []
+  const survivesOneFailure = Math.min(founders, node.quorum.n) >= 3
+  const hitsSeveralNodes = spared.length < nodes.length - 1
+  if (fault !== undefined && (!survivesOneFailure || hitsSeveralNodes)) return []
+  // A failure that names a group, such as NO_MAJORITY, says that the group did not serve.
   const isRefusal = (response: ClientResponse): boolean =>
     !response.ok && response.failure.details?.group !== undefined
   const call = history.find(

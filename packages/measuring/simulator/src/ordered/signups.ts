@@ -63,7 +63,7 @@ export class Signups extends Workload {
   #play(left: number): void {
     const [prng, { agenda }] = [this.prng, this.world]
     if (left === 0 || !this.isOpen) return
-    for (let rivals = 2 + prng.below(2); rivals > 0; rivals--)
+    for (let competitors = 2 + prng.below(2); competitors > 0; competitors--)
       agenda.after(prng.below(prng.pick([1, 30])), () =>
         this.#signUp(`name ${left}`, prng.pick(this.plan.nodes), (winner) => {
           if (prng.chance(0.6)) agenda.after(prng.below(1_000), () => this.#passOn(winner))
