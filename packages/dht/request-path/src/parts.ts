@@ -18,7 +18,7 @@ export interface Parts {
   /** What earlier requests have shown about the handlers of each key. */
   readonly traits: KeyTraits
   readonly proofs: Proofs
-  /** The steady clock, for durations and deadlines. */
+  /** The monotonic clock, for durations and deadlines. */
   readonly now: () => Millis
   /** The time of day, which may jump. */
   readonly wall: () => Millis

@@ -2,9 +2,12 @@
 // call is a get of the key `CLASS/ID` with the payload `[method, ...arguments]`, and that is what a
 // user signs. `client.queries(…)` does the same for query functions, with the key `CLASS/`.
 //
-// A call's `timeoutMs` begins when the previous call has run, and a call that waits for a deferred
-// reply delays no other. If a call only reads and has a large response, its retry runs the method
-// again, and may see the effects of later calls.
+// A client's calls of one instance run in the order in which they were made. So a call's
+// `timeoutMs` begins when the previous call has run. A call that waits for a deferred reply delays
+// no other.
+//
+// A retry normally gets the stored response of the first attempt. But if a call only reads and has
+// a large response, its retry runs the method again, and may see the effects of later calls.
 import { type Remote, type RemoteQueries, remote, type Watched } from '@halley/aso/remote'
 import { markUndefined } from '@halley/class-model/arguments'
 import { Numbering } from '@halley/model/sessions'

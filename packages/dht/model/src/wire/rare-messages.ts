@@ -107,9 +107,12 @@ const COMPARE: Fields<'compare'> = {
   }
 }
 
+/** The size of a copy's `digestOf` (../record/digests.ts). */
+const COPY_DIGEST_BYTES = 8
+
 const [MORE, SIZES] = [1, 2]
 
-/** flags · the keys · 8 bytes for each · the size of each */
+/** flags · the keys · a digest for each · the size of each */
 const LISTING: Fields<'listing'> = {
   write(to, { keys, digests, more, sizes }) {
     to.byte((more ? MORE : 0) | (sizes === undefined ? 0 : SIZES))
@@ -120,14 +123,18 @@ const LISTING: Fields<'listing'> = {
   read(from) {
     const flags = from.flags('the listing', MORE | SIZES)
     const keys = KEYS.read(from, 'keys')
-    const listing = { keys, digests: from.raw(8 * keys.length), more: (flags & MORE) !== 0 }
+    const listing = {
+      keys,
+      digests: from.raw(COPY_DIGEST_BYTES * keys.length),
+      more: (flags & MORE) !== 0
+    }
     return flags & SIZES ? { ...listing, sizes: keys.map(() => from.varint('a size')) } : listing
   }
 }
 
 const STEP = oneOf(['shrink', 'purge'])
 
-/** n · step · isAgreed · the keys · 8 bytes for each */
+/** n · step · isAgreed · the keys · a digest for each */
 const END: Fields<'end'> = {
   write(to, { n, step, isAgreed, keys, digests }) {
     N.write(to, n)
@@ -141,7 +148,7 @@ const END: Fields<'end'> = {
     const step = STEP.read(from, 'step')
     const isAgreed = BOOLEAN.read(from, 'isAgreed')
     const keys = KEYS.read(from, 'keys')
-    return { n, step, isAgreed, keys, digests: from.raw(8 * keys.length) }
+    return { n, step, isAgreed, keys, digests: from.raw(COPY_DIGEST_BYTES * keys.length) }
   }
 }
 

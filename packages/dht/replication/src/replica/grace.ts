@@ -25,21 +25,22 @@ export function createIsPurgeable(
 }
 
 /**
- * Whether all versions of the record were written longer ago than the grace time. They may have
- * been deleted since, and the deletion purged. So the homes are asked before such a record is sent
- * to one that lacks the key (repair/vouching.ts).
+ * Whether the record may have been deleted, and its tombstone purged: all its versions were written
+ * longer ago than the grace time. Such a record is sent to a home that lacks the key only after the
+ * other homes were asked whether they know it (../repair/vouching.ts).
+ *
+ * The record of an owned key is never old, because the deletions of such keys are never purged.
  */
 export function isOld(record: ObjectRecord, graceMs: number, now: Millis): boolean {
-  // The deletions of owned keys are never purged. Two homes that deny knowing such a record prove
-  // nothing, and may be lying.
+  // Homes that deny knowing such a record prove nothing, and may be lying.
   if (isOwnedRecord(record)) return false
   const { siblings } = record
   return siblings.length > 0 && siblings.every(({ writtenAt }) => writtenAt + graceMs <= now)
 }
 
 /**
- * Whether all versions are older than half the grace time. That leaves the other half to find a
- * home for the copy, or a deletion that it has missed.
+ * Like `isOld`, but after half the grace time, and so never true for an owned key. That leaves the
+ * other half to find a home for the copy, or a deletion that it has missed.
  */
 export function isAgeing(record: ObjectRecord, graceMs: number, now: Millis): boolean {
   return isOld(record, graceMs / 2, now)

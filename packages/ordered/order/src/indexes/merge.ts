@@ -18,7 +18,9 @@ export const NAMED_FAILURES = 20
 
 export type Page = Pick<PartialAnswer, 'entries' | 'hasMore'>
 
-/** Merges the answers of several nodes. */
+/**
+ * Merges the answers of several nodes. For its groups, reads.ts uses the functions further down.
+ */
 export function mergeResults(
   question: AnyIndexQuestion,
   results: readonly IndexResult[]
@@ -101,6 +103,10 @@ function placeFor(entry: Pair, cursors: readonly Cursor[], reverse: boolean): nu
   return low
 }
 
+/**
+ * Of the other groups that claim the same key of a unique index (claims.ts), an answer names only
+ * the lowest. These rivals are groups, unlike the rival objects of an open network.
+ */
 export function lowestRival(groups: readonly number[]): Pick<PartialAnswer, 'rival'> {
   return groups.length === 0 ? {} : { rival: Math.min(...groups) }
 }

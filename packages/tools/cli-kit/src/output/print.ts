@@ -16,7 +16,7 @@ export function aligned(
     .join('\n')
 }
 
-/** Rows of several columns. Each stays in one line. */
+/** An indented table: each cell is padded to the widest of its column, and escaped to one line. */
 export function columns(given: readonly (readonly string[])[]): string {
   const rows = given.map((row) => row.map(printableLine))
   const widths: number[] = []
@@ -101,7 +101,10 @@ export function quoted(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 }
 
-/** A key that can be pasted into a command. Only one with hidden characters gets quotes. */
+/**
+ * A key for a reader. One with hidden characters is shown as an escaped word of a shell. Any other
+ * stays as it is, even with spaces, so a command line needs `quoted`.
+ */
 export function showKey(key: string): string {
   return printableLine(key) === key ? key : escapedWord(key)
 }

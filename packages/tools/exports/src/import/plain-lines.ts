@@ -9,7 +9,7 @@ import {
   unlessInvalid
 } from '@halley/model'
 
-/** A longer value may meet the limits of a request's body. */
+/** A longer value may exceed the limits of a request's body. */
 const VALUE_CHARACTERS = 16_000
 
 const NODE_ID = /^\w{1,64}$/
