@@ -1,4 +1,5 @@
-// Nodes with the name and the secret of a cluster, and what a data folder remembers of it.
+// Tests how a node decides which cluster it belongs to: by the cluster's name, its secret, and the
+// id that the data folder remembers.
 import assert from 'node:assert/strict'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -31,6 +32,7 @@ afterEach(() => Promise.all(started.splice(0).map((node) => node.stop())))
 
 test('a secret is the same, whichever editor has saved it', async () => {
   const first = await start({ cluster: 'production', secrets: ['öffne dich'] })
+  // The same secret with a byte order mark, spaces, a decomposed "ö", and Windows line ends.
   const secrets = ['\ufeff  o\u0308ffne dich\r\n\r\n']
   const second = await start({ cluster: ' production ', secrets, bootstrap: first.addresses() })
   assert.equal(second.status().peers, 1)

@@ -11,9 +11,11 @@ import {
 } from '../../../packages/node/node/src/start/exposure.ts'
 import { temporaryFolder } from '../../support/folder.ts'
 
+/** The options of a node that serves HTTP at this host, with or without tokens. */
 const http = (host: string, isProtected: boolean): Exposure => ({
   [SERVERS]: [{ flag: '--http', host, protection: '--tokens', isProtected }]
 })
+/** With any of these options, a node needs a secret if other nodes can reach it. */
 const GUARDS: Exposure[] = [
   http('127.0.0.1', true),
   { jwtKeys: 'jwks.json' },
@@ -41,6 +43,7 @@ test('a server without protection has to stay on loopback', () => {
 })
 
 test('tokens, logins and a ring need a secret, however strangers reach the node', () => {
+  // Each of these lets strangers reach the node.
   const ways: Exposure[] = [
     { listen: ['/ip4/127.0.0.1/tcp/1', '/ip4/0.0.0.0/tcp/1'] },
     { listen: ['/ip6/::/tcp/1'] },

@@ -24,6 +24,9 @@ test('new data folders, compacted databases and backups are private to their use
     join(room, 'existing'),
     join(room, 'backup')
   ]
+  /**
+   * The names in a folder to which the group or others have any access. "." is the folder itself.
+   */
   const openIn = (folder: string) =>
     ['.', ...readdirSync(folder)].filter((name) => statSync(join(folder, name)).mode & 0o077)
   mkdirSync(existing)

@@ -17,6 +17,7 @@ const code = `export default {
   onDelete({ user }) { return user === this.writers[0] }
 }`
 
+/** What the object answers to the user's get, after this many writes by the user. */
 const seenAfter = (writes: number) => ({ reader: user.id, writers: Array(writes).fill(user.id) })
 
 test('each kind of request is signed with its options, in both key spaces', async () => {
@@ -43,6 +44,7 @@ test('equal writes each take effect, unless they share an idempotency key and it
   const once = { idempotencyKey: 'once' }
   for (const options of [{}, {}, once, once, { ...once, idempotencyScope: 'other' }])
     await node.put('k', { value: 1, user, ...options, update: true })
+  // The put of the code, and five updates, of which the second with `once` is a repeat.
   assert.deepEqual((await node.get('k', { user })).value, seenAfter(5))
 })
 
@@ -53,6 +55,7 @@ test('a watch outlasts its first signature', async () => {
     await space.put('k', { code, user })
     await using changes = space.watch('k', { user })
     assert.deepEqual((await changes.next()).value?.value, seenAfter(1))
+    // By now, the signature with which the watch began has expired.
     await network.advance('6m')
     await space.put('k', { value: 1, user, update: true })
     assert.deepEqual((await changes.next()).value?.value, seenAfter(2))

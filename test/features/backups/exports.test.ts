@@ -1,4 +1,5 @@
-// Objects leave a network and come into another one as they were.
+// Tests export and import: an object arrives in another network as it was stored, with its
+// siblings, timers and hidden state.
 import '../../support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
@@ -22,6 +23,7 @@ async function exportAll(node: HalleyNode): Promise<ExportedObject[]> {
   return objects.toSorted((a, b) => (a.key < b.key ? -1 : 1))
 }
 
+/** Its handlers hide its state, refuse updates, and would reset `opened` if an import ran them. */
 const VAULT = `export default {
   opened: 5,
   onPut() { this.opened = 0; comet.setTimer('close', { every: 3_600_000 }) },
@@ -108,6 +110,8 @@ test('in a large network, an export first meets the nodes that its node does not
 })
 
 test('an export does not continue with fewer nodes than it was reading', () => {
+  // The first page was read while D was silent. So the export continues with B and C, and needs
+  // both.
   const { next } = exportPage(
     { objects: [], unread: [], silent: ['D'], ns: [3], more: 'k' },
     undefined,

@@ -37,6 +37,7 @@ test('copies of several nodes are merged, and an object is lost only if all its 
 
   const file = join(folder, 'a', 'halley.mdb')
   const bytes = await readFile(file)
+  // Damages a's copy of `both` by flipping a bit. The next loop damages the only copy of `only-0`.
   for (let at = bytes.indexOf('put at 0'); at >= 0; at = bytes.indexOf('put at 0', at + 1))
     bytes[at]! ^= 1
   await writeFile(file, bytes)

@@ -1,4 +1,6 @@
-// The disk keeps a record that is set aside with its whole code, beside any earlier one of the key.
+// After a long absence, a node "sets aside" the records that no other home knows: it no longer
+// serves them, but an operator can export them. Tests that each is stored with its whole code,
+// beside any earlier one of its key.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { recordOf } from '@halley/local-client'

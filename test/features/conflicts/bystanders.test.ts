@@ -11,6 +11,7 @@ import {
 import { classCode } from '../../support/class-code.ts'
 import { LATEST } from '../../support/two-sides.ts'
 
+/** An object with a text, whose timer runs `onTimer` every 10 seconds. */
 const ticking = (onTimer: string, more = '', answer = 'this.text'): string => `export default {
   text: 'old', ticks: 0,
   onPut() { comet.setTimer('look', { every: '10s' }) },
@@ -20,6 +21,7 @@ const ticking = (onTimer: string, more = '', answer = 'this.text'): string => `e
   ${more}
 }`
 
+/** Bodies of `onTimer`. Only `counting` changes the state. */
 const TICKS = {
   idle: '',
   failing: 'throw new Error("no")',
@@ -44,6 +46,7 @@ async function apart(network: TestNetwork, meanwhile: () => Promise<unknown>): P
   await network.advance('1m')
 }
 
+/** With R=1 and W=1, a node that is cut off keeps serving. */
 const LONE = { nodes: 3, r: 1, w: 1 }
 
 for (const [what, options] of Object.entries({
@@ -53,6 +56,7 @@ for (const [what, options] of Object.entries({
   test(`on ${what}, ticks across a partition undo no update, deploy or deletion`, async () => {
     await using network = await createTestNetwork({ ...LONE, ...options })
     const [author] = network.nodes as [TestNode]
+    // Each change, under the answer that the object must give afterwards.
     const changes = {
       new: (key: string) => author.put(key, { value: 'new', update: true }),
       fixed: (key: string, tick: string) =>
@@ -133,6 +137,7 @@ test('ticks and their upgrades bring no deleted instance back, and do not make a
     await here.classes.deploy('notes', { code: await code(2) })
   })
   const texts = ['deleted', 'written', 'counted'].map((id) => noteAt(there, id).read())
+  // Each answer is the text and the code's version. The deleted instance has no text.
   assert.deepEqual(await Promise.all(texts), ['2', 'new2', 'new2'])
 })
 
@@ -147,6 +152,7 @@ test('a context stays current while ticks change nothing', async () => {
       onUpdate(text) { this.text = text },
       onGet() { return this.text }
     }`
+  /** Creates the object, and returns its context after three seconds of ticks. */
   const stale = async (key: string, tick = '') => {
     const { context } = await node.put(key, { code: code(tick) })
     await network.advance('3s')

@@ -35,6 +35,10 @@ const code = (release: number, ...more: string[]) => `export default {
   ${more.join(',\n')}
 }`
 
+/**
+ * Creates the object on two nodes, `left` and `right`, which `split` cuts off from each other. An
+ * answer such as `1: a b` is the code's release and the marks.
+ */
 async function objectWith(source: string, options = {}) {
   const k = await twoSides(undefined)
   await k.left.put('k', { code: source, ...options })
@@ -170,6 +174,7 @@ describe('siblings that are not merged', () => {
   })
 
   test('stay apart if one version has no room for their timers', async () => {
+    // Together, the two sides set 20 timers, and a version may have 16.
     const timers = (side: string) =>
       Object.fromEntries(Array.from({ length: 10 }, (_, at) => [side + at, { after: '5m' }]))
     await using k = await objectWith(code(1, MERGE))
@@ -180,6 +185,7 @@ describe('siblings that are not merged', () => {
     assert.deepEqual(await k.answers(), ['1:', '1: b'])
     await k.network.advance('6m')
     const { value, siblings } = await k.left.get<Answer>('k')
+    // A mark for each of the 20 timers, and `b`.
     assert.deepEqual([value!.marks.length, siblings], [21, undefined])
   })
 })
@@ -237,6 +243,7 @@ describe('a write during a deploy', () => {
   const asOwner = { owned: true, ownerKey: createOperatorKey().privateKey }
   const upgrading = (body: string) => `onUpgrade({ marks }, caller) { this.marks = marks; ${body} }`
 
+  /** During a partition, Ann deploys `fix` on the left side, and the right side makes `change`. */
   async function crossed(fix: string, options = {}, change: object = { mark: 'b' }) {
     const k = await objectWith(code(1), options)
     await k.split()
@@ -360,6 +367,7 @@ describe('a write during a deploy', () => {
   })
 
   test('is kept apart if its upgrade leaves it too many timers, and is not counted as a sibling', async () => {
+    // With `end`, these are the 16 timers that a version may have. The upgrade sets one more.
     const set = Object.fromEntries(Array.from({ length: 15 }, (_, at) => [at, { after: '1h' }]))
     await using k = await crossed(
       code(2, upgrading(`comet.setTimer('new', { after: '1h' })`)),

@@ -10,6 +10,10 @@ import { twoSides } from '../../support/two-sides.ts'
 
 const CONFLICT = { code: 'CONFLICT' }
 
+/**
+ * A counter without an onMerge. An update answers if it has `answers`, and is refused unless the
+ * count is below `below`. After an hour, a timer adds 100.
+ */
 const counter = (more = '') => `export default {
   n: 0,
   onPut() { comet.setTimer('once', { after: '1h' }) },
@@ -26,7 +30,11 @@ const add = (node: TestNode, value: number | object, options = {}) =>
     ...options
   })
 
-/** The left side writes a second before the right one. */
+/**
+ * Splits two nodes, runs `write` on each, and heals the partition. The left side writes first, with
+ * `at` = 1, and the right one after `pause`, with 2. So `crossed(code, add)` leaves the counts 1
+ * and 2.
+ */
 async function crossed(
   code: string | undefined,
   write: (node: TestNode, at: number) => Promise<unknown>,
@@ -43,6 +51,7 @@ async function crossed(
   return sides
 }
 
+/** Checks that a get shows a conflict of these values. Returns the context that covers them. */
 async function assertConflict({ right }: { right: TestNode }, values: unknown[]) {
   const result = await right.get('k')
   assert.deepEqual(

@@ -13,6 +13,7 @@ const MERGE = `onMerge(all) { this.marks = [...new Set(all.flatMap(({ state }) =
 const UPGRADE = `onUpgrade({ marks }) { this.marks = marks.map((mark) => mark + '+') }`
 const FAULTY = `onUpgrade({ marks }) { if (marks.length > 0) return null }`
 
+/** A get answers with the release and the marks, such as `v2 b+`. UPGRADE has added the "+". */
 const code = (release: number, ...more: string[]) => `export default {
   marks: [],
   onGet() { return ['v${release}', ...this.marks].join(' ') },
@@ -130,6 +131,7 @@ for (const [title, open, options] of [
       assert.deepEqual(await k.answers(), ['v3 b c'])
     })
 
+    /** The object is deleted, and the surviving write cannot be upgraded. */
     async function stranded() {
       const k = await split(open, options)
       await k.deploy(code(2, FAULTY))
@@ -203,6 +205,10 @@ test('a tombstone with code does not outrank the object that the other side has 
 
 for (const open of [true, false])
   describe(`a write while the object is created again, ${open ? 'on an open network' : 'in a private cluster'},`, () => {
+    /**
+     * The left side deploys, and then twice deletes the object and creates it again with `source`.
+     * The last one has the mark `a`.
+     */
     async function recreated(source: string, creator = asAnn) {
       const k = await split(open, asAnn)
       await k.deploy(code(2))

@@ -15,9 +15,11 @@ const cart = (merge: string) => `export default {
   ${merge}
 }`
 
+/** An onMerge that keeps the items of all siblings, and then runs `more`. */
 const union = (more: string) =>
   `onMerge(all) { this.items = [...new Set(all.flatMap(({ state }) => state.items))].sort(); ${more} }`
 
+/** An update that sets the cart's lifetime, and its items if they are given. */
 const lasting = (lifetime: unknown, items?: string[]) => ({
   replication: { lifetime },
   ...(items && { items })

@@ -6,7 +6,10 @@ import { send, twoSides } from '../../support/two-sides.ts'
 
 const UNION = `for (const { state } of all) for (const job in state.done) this.done[job] = Math.max(this.done[job] ?? 0, state.done[job])`
 
-/** A queue sets its timer for the first job only. `done` counts how often each job has run. */
+/**
+ * A queue sets its timer `flush` for the first job only. A get answers with `done`, which has for
+ * each job or other timer how often it has run: 0 for a job that waits, and 9 for a cancelled one.
+ */
 const queue = ({
   timer = "{ after: '1m' }",
   inMerge = '',

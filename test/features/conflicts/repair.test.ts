@@ -13,6 +13,7 @@ import { classCode } from '../../support/class-code.ts'
 const asOwner = { owned: true, ownerKey: createOperatorKey().privateKey }
 const FULL = { code: 'SIBLINGS_FULL', message: /deploy its code with an onMerge/ }
 
+/** A list without an onMerge, unless `more` has one. A get answers with the number of items. */
 const list = (more = '') => `export default {
   items: [],
   onUpdate({ add, timers }) {
@@ -94,6 +95,7 @@ for (const [kind, open, owner] of [
   test(`${kind} has too many siblings`, async () => {
     await using all = await begin({ open })
     await all.west.put('list', { code: list(), ...owner })
+    // One more than the 16 siblings that an object may have.
     await all.splitUntil(17)
     await assert.rejects(all.add(all.west), FULL)
     await all.west.deploy('list', { code: list(MERGE), dryRun: true, ...owner })
@@ -219,6 +221,7 @@ for (const write of ['put', 'get'])
     assert.equal(all.siblings(), 17)
     await count()
     await all.network.advance('5s')
+    // 16 rounds, one further count, and this get, which counts too.
     assert.deepEqual([all.siblings(), (await all.east.get('list')).value], [1, 18])
   })
 
@@ -260,6 +263,7 @@ test('with a rival beside it, an object is repaired, and the rival cannot take i
     code: 'SIBLINGS_FULL'
   })
   await owner.deploy('k', { code: `${code(MERGE)} // ${'x'.repeat(10_000)}` })
+  // Two items from each of the seven partitions.
   assert.equal((await owner.get('k')).value, 14)
 })
 

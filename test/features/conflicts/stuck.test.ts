@@ -21,6 +21,7 @@ async function start(t: TestContext, options: TestNetworkOptions = {}) {
   const network = await createTestNetwork({ nodes: 4, n: 4, r: 2, w: 2, story: false, ...options })
   t.after(() => network[Symbol.asyncDispose]())
   const [west, , east] = network.nodes as [TestNode, TestNode, TestNode]
+  /** Runs `meanwhile` during a partition between west and east. */
   const apart = async (meanwhile: () => Promise<unknown>) => {
     await network.advance('1s')
     network.partition(network.nodes.slice(0, 2))
@@ -31,6 +32,7 @@ async function start(t: TestContext, options: TestNetworkOptions = {}) {
   }
   const add = (node: TestNode, key: string, add = node.id) =>
     node.put(key, { value: { add }, update: true })
+  /** Adds an item to each object on both sides of a partition. */
   const cross = (...keys: string[]) =>
     apart(async () => {
       for (const key of keys) await Promise.all([add(west, key), add(east, key)])
@@ -40,11 +42,13 @@ async function start(t: TestContext, options: TestNetworkOptions = {}) {
   return { network, west, east, apart, add, cross, logged }
 }
 
+/** What an inspection says is stuck in the object, as "kind code". */
 async function inspected(node: TestNode, key: string): Promise<string[]> {
   const { stuck = [] } = await node.inspect(key)
   return stuck.map(({ kind, code }) => `${kind} ${code}`)
 }
 
+/** The notices in the node's health, each as its kind and its keys. */
 async function notices(node: TestNode): Promise<string[]> {
   const { notices = [] } = await node.health()
   return notices.map(({ kind, keys = [] }) => [kind, ...keys].join(' '))

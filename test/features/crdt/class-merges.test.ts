@@ -1,4 +1,5 @@
-// Only an onMerge that the author of a class has written decides about its fields without a type.
+// Both sides of a partition write a field without a crdt type. Only an onMerge that the class's
+// author has written or inherited may choose between the two. Otherwise they conflict.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { TestNode } from '../../../packages/measuring/testing/src/index.ts'

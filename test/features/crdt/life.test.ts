@@ -11,6 +11,7 @@ const [COUNT, TAG, UNTAG] = ['this.count += n', 'this.tags.add(n)', 'this.tags.d
 const FIELDS = 'count: crdt.counter(), tags: crdt.set()'
 const CODE = objectWith(FIELDS, [COUNT, TAG, UNTAG])
 
+/** The expected state: the count, and then the tags. */
 const state = (count: number, ...tags: number[]) => ({ count, tags: new Set(tags) })
 
 test('no reader sees the bookkeeping', async () => {
@@ -226,6 +227,7 @@ test('1,000 entries are updated and merged within the limits of an open network'
   await act(sides.right, like, 1)
   await act(sides.right, drop, 2)
   await sides.heal()
+  // One of the 1,000 entries is dropped with its like, and two likes are added.
   assert.deepEqual(await sides.answers(), [[999, 1_001]])
 })
 
@@ -262,6 +264,7 @@ test('a class with crdt fields is always-writable, and an instance may begin on 
   await right.add('tea')
   await sides.heal()
   const items = new Map(Object.entries({ tea: 3, cake: 1 }))
+  // `calls` begins at 100, and counts the four adds.
   assert.deepEqual(await right.show(), ['Party', items, 104])
 })
 

@@ -12,6 +12,10 @@ const TODO = 'this.x.set(1, { text: "buy", done: false, likes: 2, tags: new Set(
 const todo = (changes: object) =>
   new Map([[1, { text: 'buy', done: false, likes: 2, tags: new Set(['old']), ...changes }]])
 
+/**
+ * Each case has the object's fields, a statement that runs before the partition, one for each side,
+ * and the merged value of `x`. The right side acts a second after the left one.
+ */
 const CASES: Record<
   string,
   [fields: string, before: string, left: string, right: string, merged: unknown]

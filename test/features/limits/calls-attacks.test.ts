@@ -55,6 +55,7 @@ async function idle({ member }: Cluster): Promise<void> {
   }
 }
 
+/** Tries to put itself under 30 other keys, and answers with the outcome of each put. */
 const WORM = `export default {
   async onGet () {
     const codes = []

@@ -1,5 +1,6 @@
-// Budgets bound strangers' code. A class or a deploy is an operator's only where no stranger can
-// run a node.
+// CPU budgets protect a node from strangers' code. A class or a deployed object is exempt from
+// them, but only in a cluster where no stranger can run a node. Code that is put always has a
+// budget.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isPrivate } from '../../../packages/node/node/src/start/options.ts'
@@ -7,6 +8,7 @@ import { type Counter, counterCode } from '../../support/class-code.ts'
 import { Nodes } from '../../support/ordered-nodes.ts'
 import { eventually } from '../../support/wait.ts'
 
+/** The budget is so small that 200 calls exceed it. */
 const ALONE = { n: 1, r: 1, w: 1, tuning: { objectCpuMs: 1, ownerCpuMs: 1_000 } }
 const SINGLE = 'export default { onGet() { return 200 } }'
 /** A name may resolve to any machine. */

@@ -27,6 +27,7 @@ const CODE = `export default {
   onTimer() {}
 }`
 
+/** Puts objects until the storage limit refuses one. Returns the keys of those that were stored. */
 async function fill({ client }: Member): Promise<string[]> {
   const keys: string[] = []
   await assert.rejects(async () => {

@@ -16,7 +16,10 @@ interface Atlas {
   places(): number
 }
 
-/** Pieces of the source end inside a character. */
+/**
+ * A class that is padded to about `bytes`. The padding has characters of three bytes, so the pieces
+ * in which the source is stored end inside a character.
+ */
 const atlasCode = (bytes: number): Promise<string> =>
   classCode(`export default class Atlas {
     text = ''
@@ -30,6 +33,9 @@ const atlasCode = (bytes: number): Promise<string> =>
 const atlas = (node: HalleyNode, idempotencyKey?: string) =>
   node.object<Atlas>('atlas', 'world', idempotencyKey === undefined ? {} : { idempotencyKey })
 
+/**
+ * Exports the node's ordered objects, and returns their keys. With `into`, also imports them there.
+ */
 async function keysOf(node: HalleyNode, into?: HalleyNode): Promise<string[]> {
   const keys: string[] = []
   for (let page = await node.ordered.export(); ; page = await node.ordered.export(page.next)) {

@@ -6,6 +6,10 @@ import type { Value } from '@halley/model'
 import { createTestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
 
+/**
+ * Each method goes up to a limit. `replace` writes the 2,500 index entries and 1,000 rows that one
+ * event may. `visit` answers with [number of visits, first tag, length of the text].
+ */
 const CATALOG = `import { comet, indexes } from 'halley-dht/object'
   export default class Catalog {
     static indexes = indexes({ tags: { key: ['tags'] }, sizes: { key: ['sizes'] }, shops: { key: ['shops'] } })

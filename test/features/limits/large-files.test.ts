@@ -40,6 +40,7 @@ function crawl(folder: string) {
   return reportInterrupted(folder)
 }
 
+/** For each name of a file, a function that makes Halley read it. */
 const READERS: Record<string, (file: string, folder: string) => unknown> = {
   tokens: (tokens) => gateway({ tokens }),
   'gateway.pem': (file) => gateway({ tls: { cert: file, key: file } }),

@@ -23,6 +23,7 @@ function wide(bytes: number): string {
   return '€'.repeat(Math.floor(bytes / 3)) + 'x'.repeat(bytes % 3)
 }
 
+/** Options in which all that identifies the caller is as long as it may be. */
 const CALLER = {
   address: '€'.repeat(1_000),
   requestId: 'r'.repeat(REQUEST_ID_CHARACTERS),

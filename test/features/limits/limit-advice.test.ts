@@ -75,6 +75,7 @@ test('more siblings than a record holds: put with the context of a get', async (
     await network.advance('5m')
   }
   const { value, siblings } = await node.get('k')
+  // Each of the five nodes has taken 15 puts, which with the first value make the limit of 16.
   assert.deepEqual([siblings, (value as string[]).length], [undefined, 5 * 15])
 })
 
@@ -270,6 +271,7 @@ test('SCAN_EXCEEDED: put the field of the filter into the key of an index', asyn
       static indexes = indexes({ marked: ${index} })
       set(owner) { this.owner = owner; this.marks = Array.from({ length: 1000 }, (_, at) => at) }`)
   await deploy("{ key: ['marks'], with: ['owner'] }")
+  // 11,000 entries, and a filter may scan 10,000.
   for (let at = 0; at < 11; at++) await classes.call('shop', `${at}`, 'set', [`owner-${at}`])
   const owner = 'owner-3'
   await assert.rejects(classes.count('shop', 'marked', { filter: { owner } }), {

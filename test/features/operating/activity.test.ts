@@ -14,6 +14,7 @@ test('a request counts as activity, and upkeep does not', async (t) => {
   const node = await createNode({ n: 1, r: 1, w: 1 })
   t.after(() => node.stop())
   let wakes = 0
+  // Subscribes to the node's activity as the health checks do.
   begins.mock.calls[0]!.arguments[0].watch!(() => wakes++)
   const driver = starts.mock.calls[0]!.this as Driver
   const wakesAt = (input: Parameters<Driver['feed']>[0]): boolean => {

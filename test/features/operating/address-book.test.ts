@@ -13,6 +13,7 @@ const open = (storage: Storage): AddressBook =>
   new AddressBook(storage, () => assert.fail('it was not written'))
 const peer = (id: string, addresses: string[], connected = true) => ({ id, addresses, connected })
 
+/** A storage whose address book has this raw content. */
 async function written(content: string): Promise<Storage> {
   const storage = createMemoryStorage({ actor: 'a' })
   const key = new TextEncoder().encode('addresses')
@@ -69,6 +70,7 @@ test('of many nodes those that are connected stay', async () => {
       Array.from({ length: 20 }, (_, index) => peer(`node-${round}-${index}`, [at(index + 1)]))
     )
   const nodes = [...open(storage).nodes.keys()]
+  // The book holds 32 nodes: the 20 that are connected, and 12 of the round before.
   assert.equal(nodes.length, 32)
   assert.ok(nodes.slice(0, 20).every((id) => id.startsWith('node-2-')))
   assert.ok(nodes.slice(20).every((id) => id.startsWith('node-1-')))

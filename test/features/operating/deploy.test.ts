@@ -18,6 +18,7 @@ const [unit, compose, container] = ['halley.service', 'compose.yaml', 'Dockerfil
 const [alerts, alertTests, dashboard] = ['alerts.yml', 'alerts.test.yml', 'dashboard.json'].map(
   (name) => readFileSync(join(FOLDER, name), 'utf8')
 ) as [string, string, string]
+/** The text of all Prometheus queries. */
 const queries = alerts + dashboard.replaceAll('\\"', '"')
 
 describe('deploy', () => {
@@ -33,6 +34,7 @@ describe('deploy', () => {
       ...unit.matchAll(/^ExecStart=halley (.+) \$HALLEY_OPTIONS$/gm),
       ...compose.matchAll(/>-\n\s+(start .+\n.+)$/gm)
     ].map(([, line = '']) => line.split(/\s+/))
+    // One command of the systemd unit, and three of the compose file.
     assert.equal(lines.length, 4)
     for (const [command, ...options] of [JSON.parse(words) as string[], ...lines]) {
       const program = createProgram({ out: () => {}, err: () => {}, colour: false }, [])

@@ -14,6 +14,7 @@ import { eventually, until } from '../../support/wait.ts'
 
 const KINDS = 'export default class Kinds { of(one, other) { return [typeof one, other] } }'
 
+/** A version whose level of message forms is just below the oldest that a node accepts. */
 const OUTDATED = { version: 'old', forms: OLDEST_PEER.forms - 1 }
 const REFUSAL = `runs Halley old, which is too old for this node. Upgrade that cluster to ${OLDEST_PEER.version} first, or stop all nodes and upgrade them together`
 

@@ -5,6 +5,7 @@ import { createTestNetwork, type TestNode } from '../../../packages/measuring/te
 
 type Nodes = [TestNode, TestNode, TestNode]
 
+/** Each problem in the node's health as a line: its kind, the nodes concerned, and its effects. */
 async function listed(node: TestNode): Promise<string[]> {
   const { problems = [] } = await node.health()
   return problems.map(({ kind, nodes, effects }) => [kind, ...nodes, ...effects].join(' '))

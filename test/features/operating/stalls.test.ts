@@ -15,6 +15,7 @@ import { lastingFindings } from '../../../packages/node/node/src/health/lasting-
 import type { Snapshot } from '../../../packages/node/node/src/health/snapshot.ts'
 import { until } from '../../support/wait.ts'
 
+/** A healthy ring, as the node a sees it. A test adds `symptoms`, which list the affected nodes. */
 const THREE_NODES: Snapshot = {
   self: 'a',
   peers: ['b', 'c'].map((id) => ({ id, up: true, connected: true })),

@@ -1,5 +1,5 @@
-// Walks all error codes through rooms and watches. A scripted gateway fails with one code for a
-// while, and then works again.
+// Tests, for every error code, whether rooms, watches and hooks recover from it. A fake gateway
+// fails with one code for a while, and then works again.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'

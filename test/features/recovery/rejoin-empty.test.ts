@@ -1,5 +1,7 @@
-// A cluster's first node has lost its folder, and its program makes requests before a node of that
-// cluster connects to it. None of these requests is an acknowledged write.
+// A cluster's first node has lost its folder, and so founds a new cluster. It must give that up and
+// rejoin its former cluster when one of those nodes connects, unless it has acknowledged a write
+// meanwhile. In the tests, `a` is the first node, and `c` is its empty replacement at the same
+// address.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createUser, ownedKeys } from '@halley/client'

@@ -54,6 +54,7 @@ test('leased copies expire if they are not renewed, and copies at the homes stay
   assert.equal((told as { error?: object }[]).filter(({ error }) => error === undefined).length, 6)
   await advance('10s')
   assert.equal(network.replicas('letter').length, 6)
+  // A lease lasts about half an hour. Only the three homes keep their copies beyond it.
   await advance('29m')
   assert.equal(network.replicas('letter').length, 6)
   await advance('5m')
@@ -126,5 +127,7 @@ test('the budget of operations limits how often an object can copy itself', asyn
   })
   const said: unknown[] = []
   for (let times = 0; times < 5; times++) said.push((await nodes[0]!.get('letter')).value)
+  // An object has 20 operations in ten minutes, and one round of copies takes more than half of
+  // them.
   assert.deepEqual(said, ['made', ...Array(4).fill('OPERATIONS_EXCEEDED')])
 })

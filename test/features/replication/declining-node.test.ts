@@ -16,7 +16,10 @@ const COUNTER = `export default {
   onDelete () { return true }
 }`
 
-/** Node 0 is odd, and is the first node of each key. */
+/**
+ * Starts three nodes, of which node 0 has the `odd` options. Also returns `count` keys that node 0
+ * coordinates.
+ */
 async function withOddNode(t: TestContext, odd: Partial<NodeOptions>, count: number) {
   const cluster = clusterOf(t, (at) => (at === 0 ? odd : {}))
   const { client, node } = cluster.member(1)
@@ -27,6 +30,7 @@ async function withOddNode(t: TestContext, odd: Partial<NodeOptions>, count: num
   return { cluster, keys }
 }
 
+/** The reasons for which a node declines requests. */
 const ODD: Record<string, Partial<NodeOptions> & { prepare?: (cluster: Cluster) => void }> = {
   'another quorum': {
     prepare: (cluster) =>

@@ -33,6 +33,7 @@ test('a full replica takes updates and ticks of the same size', async () => {
   assert.ok(held.length > 5 && held.length < keys.length, `it holds ${held.length}`)
   for (const key of held) await node.put(key, { value: 1, update: true })
   await network.advance('6m')
+  // 1,000, one update and one tick. The count starts so high that its encoding keeps its size.
   for (const key of held)
     assert.deepEqual(
       copyOf(key)?.versions.map(({ state }) => state),

@@ -1,5 +1,5 @@
-// `local` never goes back in time: a node on a backup, a copy or a snapshot of its data folder
-// begins without it.
+// `local` is the state that an object keeps at one replica. It must never go back in time, so a
+// node that starts on a backup, a copy or a snapshot of its data folder drops it.
 import '../../support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
 import { cp, rename } from 'node:fs/promises'
@@ -18,6 +18,7 @@ import { readCopy } from '../../../packages/node/node/src/driver/disk/disk.ts'
 import { temporaryFolder } from '../../support/folder.ts'
 import { clusters } from '../../support/memory-cluster.ts'
 
+/** Counts its gets in `local`. An answer of 1 shows that `local` was empty. */
 const GETS = 'export default { onGet() { local.gets = (local.gets ?? 0) + 1; return local.gets } }'
 const ALONE = { n: 1, r: 1, w: 1, workers: 0 }
 

@@ -16,6 +16,7 @@ const CODE = `export default {
   }
 }`
 
+/** Starts a network that has an object with this code under the key `letter`. */
 async function begun(code = CODE, nodes = 10): Promise<TestNetwork> {
   const network = await createTestNetwork({ nodes })
   await network.advance('1m')
@@ -23,6 +24,7 @@ async function begun(code = CODE, nodes = 10): Promise<TestNetwork> {
   return network
 }
 
+/** The text at each replica. */
 function copies(network: TestNetwork): unknown[] {
   return network
     .replicas('letter')

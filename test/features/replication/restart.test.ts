@@ -72,6 +72,7 @@ test('a node that starts on an old copy of its folder makes no acknowledged writ
   assert.deepEqual(await eventually(values), ['three', 'two'])
 })
 
+/** Starts and stops real nodes. A node's name is that of its data folder, which outlasts a stop. */
 function network(t: TestContext, placement: string) {
   const room = mkdtempSync(join(tmpdir(), 'halley-restart-'))
   const folder = (name: string): string => join(room, name)

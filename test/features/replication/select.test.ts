@@ -20,6 +20,7 @@ function holders(network: TestNetwork): string[] {
   return network.replicas('letter').map(({ node }) => node)
 }
 
+/** How many messages of this type the network's story shows from the line `from` on. */
 function sent(network: TestNetwork, type: string, from = 0): number {
   return network
     .story()

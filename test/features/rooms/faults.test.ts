@@ -26,7 +26,10 @@ for (const seed of [1, 3, 5])
     () => runRoom(seed, { hasGrace: true })
   )
 
-/** `seed`: where the search begins. */
+/**
+ * Bugs that a test plants in a node's source, by replacing `find`. A run must then fail with a
+ * message that matches `caught`. The search for such a run begins at `seed`.
+ */
 const PLANTED = [
   {
     what: 'broadcasts before the commit',

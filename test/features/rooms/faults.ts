@@ -155,6 +155,11 @@ export async function runRoom(seed: number, { hasGrace = false } = {}): Promise<
   }
 }
 
+/**
+ * Checks that a client has heard only stored events, in order, and each at most once. A gap is
+ * allowed only after a report of missed events, and only for events that the following read has
+ * covered.
+ */
 function checkEvents(heard: readonly Heard[], texts: readonly string[]): void {
   let [last, highestNext] = [0, Number.POSITIVE_INFINITY]
   for (const one of heard) {

@@ -61,6 +61,7 @@ test('the metrics count a room, and moves change nothing that is stored', async 
     [counters.orderedChanges, counters.invocations],
     [before.orderedChanges, before.invocations]
   )
+  // The three broadcasts are the two welcomes and "hello".
   assert.deepEqual([counters.roomJoins, counters.roomBroadcasts, load.roomConnections], [2, 3, 2])
   await ann.leave()
   await node.stop()
@@ -91,6 +92,9 @@ test('a node can neither speak for the connections of another, nor harm a room w
   await until(() => bob.peers.length === 2)
 
   let lies = 0
+  // Rewrites the liar's presence updates. They claim that Ann has moved and left, and give the
+  // liar's own connection a presence that cannot be decoded. One copy also claims to be from Ann's
+  // gateway.
   const lie = (message: GroupMessage): GroupMessage[] => {
     if (message.type !== 'ask' || message.query.kind !== 'announce') return [message]
     const { query } = message

@@ -13,6 +13,10 @@ import { forReleaseIf } from '../../support/release.ts'
 
 const code = await readObject(`${import.meta.dirname}/../../support/board.ts`)
 
+/**
+ * Starts a network with the class of support/board.ts. `join` enters its instance `b`, and collects
+ * the events in `heard`. The first is "welcome N", where N things have been said so far.
+ */
 async function start(nodes = 5) {
   const network = await createTestNetwork({ nodes, story: false })
   const [a, b, c] = network.nodes as [TestNode, TestNode, TestNode]
@@ -39,6 +43,7 @@ async function start(nodes = 5) {
   return { network, a, b, c, join, leader, board, [Symbol.asyncDispose]: network.close }
 }
 
+/** Each peer as "name x", where x is from its presence. */
 const cursors = ({ peers }: RoomHandle<Board>) =>
   peers.map(({ info, presence }) => `${info?.name} ${presence.x}`).sort()
 
@@ -186,6 +191,7 @@ test('a connection that the class ends, or whose instance it deletes, hears the 
   )
   assert.deepEqual(
     [bob.heard[1], (await board().history())[id], ann.peers],
+    // The class sends "welcome -1" as its last event before a kick or a deletion.
     ['welcome -1', ['disconnected'], []]
   )
 
@@ -319,6 +325,7 @@ test('a flood of emits is dropped at its gateway', async () => {
     for (let sent = 0; sent < 1_000; sent++) ann.emit.ping(sent)
     await network.advance(50)
   }
+  // The flood lasts a second. A connection may emit 240 times at once, and then 120 times a second.
   assert.ok(bob.heard.length > 200 && bob.heard.length < 400, `${bob.heard.length} events`)
   assert.equal(await bob.call.say('still here'), 1)
 })
@@ -561,6 +568,9 @@ test('comet.id names the instance, however comet is reached', async () => {
   }
 })
 
+/**
+ * The members of a room with one seat and a grace period of 20 s. `read` lists the hooks that ran.
+ */
 const PATIENT = `static roomOptions = { graceMs: 20_000, maxConnections: 1 }
   hooks = []
   onJoin({ user }, name = '') {
@@ -578,11 +588,13 @@ test('a grace period keeps the seat, and ends with a return, a disconnect or its
   const { network, a, b } = world
   await a.classes.deploy('hall', { code: await roomCode(PATIENT) })
   let seen = 0
+  /** The hooks that have run since the last call. */
   const news = async () => {
     const hooks = ((await a.classes.call('hall', 'h', 'read')).value as unknown[]).slice(seen)
     seen += hooks.length
     return hooks
   }
+  /** The user joins, and loses the connection. Returns its id 2 s before the grace period ends. */
   const vanish = async (user: string) => {
     const connection = b.classes.join('hall', 'h', { actAs: { user } }, () => {})
     await network.advance('1s')

@@ -1,4 +1,5 @@
-// No faulty version costs a class a timer, in whole nodes with the real sandbox.
+// A timer whose `onTimer` fails is kept and retried with backoff, and runs once a deploy has fixed
+// the code. The tests use whole nodes with the real sandbox.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -13,6 +14,7 @@ interface Lot {
 
 const WORKS = 'onTimer({ name, due, missed }) { this.ticks.push({ name, due, missed }) }'
 const THROWS = "onTimer() { throw new Error('a bug') }"
+/** Faulty versions of `onTimer`, each with what the log must say about it. */
 const FAULTS = [
   [THROWS, /a bug/],
   ["onTimer() { this.ticks.push('x'.repeat(5_000_000)) }", /TOO_LARGE|EXCEEDED/],
@@ -127,6 +129,8 @@ test('the tick that succeeds counts those that failed, and onUpgrade can clear a
   await world.network.advance('10s')
   assert.deepEqual(
     (await world.lot.read()).map(({ name, missed }) => `${name} ${missed}`),
+    // Six ticks were due in 65 s. One runs and reports the other five as missed. The seventh is on
+    // time.
     ['beat 5', 'beat 0']
   )
 })

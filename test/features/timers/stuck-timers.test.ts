@@ -12,6 +12,7 @@ const keysLike = (prefix: string, count: number) =>
 test('more than a page of timers without their quorum hold up no others, and run when it is back', async () => {
   await using network = await createTestNetwork({ nodes: 2, n: 2, r: 1, w: 1, story: false })
   const [first, second] = network.nodes as [TestNode, TestNode]
+  // These objects have R=2, so their timers cannot run while the second node is down.
   const strict = keysLike('strict', 1_100)
   for (let at = 0; at < strict.length; at += 20)
     await Promise.all(

@@ -18,6 +18,7 @@ const PULSE = `export default {
   onGet () { return local.ticks ?? 0 }
 }`
 
+/** Runs `story` in a new test network of this many nodes. */
 async function within(
   nodes: number,
   story: (network: TestNetwork) => Promise<void>

@@ -32,6 +32,7 @@ async function announce({ client }: Member, name: string, topic = 'chat'): Promi
   await topics.announce(topic).finally(() => topics.abandon())
 }
 
+/** Repeats the request until it fails, which must be with this code and within 1,000 attempts. */
 async function untilRefused(
   code: string,
   request: (count: number) => Promise<unknown>
@@ -44,6 +45,7 @@ async function untilRefused(
   )
 }
 
+/** Writes a new entry of Eve's to a topic's bucket. */
 async function rewrite({ client }: Member, key: string): Promise<void> {
   await client.put(key, {
     value: await signEntry(await keyOf('eve'), key, Date.now(), ''),

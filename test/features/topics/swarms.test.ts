@@ -72,6 +72,7 @@ test('peers that join at once get one socket for each pair, with one initiator',
         others.map((other) => `open ${other.id}`)
       )
     }
+    // Five peers make ten pairs.
     assert.equal(initiators, 10)
   }
 })

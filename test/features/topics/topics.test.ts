@@ -1,5 +1,6 @@
-// Topics on a simulated open network, with the real bucket in the real sandbox, under the default
-// limits and budgets.
+// Tests announcing, finding and withdrawing peers under a topic, also with hostile peers and
+// faults. A topic's entries are stored in objects called buckets. The tests run on a simulated open
+// network, with the real bucket in the real sandbox, under the default limits and budgets.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { sha256, type Value } from '@halley/model'
@@ -14,6 +15,9 @@ import {
 
 /** Programs of all releases must agree on this key, so the bucket's code can never change. */
 const pin = 'f8d405b5bfedc1406abdc7049b4c98deac21dc9d5a80de549b75655d17676e8e'
+/**
+ * The key of the first bucket of the topic "chat". The keys of further buckets add digits to it.
+ */
 const ROOT = `halley:topic/${pin}/${sha256(Buffer.from('chat').toString('hex'))}/`
 
 const OTHER_ID = '12D3KooWLoSG7mFMvkiUuRQDPaTWQCUmQG6bkzuXXLTwV4yyFr99'
@@ -25,6 +29,7 @@ async function start(t: TestContext, options: TestNetworkOptions = {}) {
   return { network, ann, ben, eve }
 }
 
+/** The ids of all other peers that a node finds under "chat". */
 async function found({ topics }: { topics: Pick<NodeTopics, 'find'> }): Promise<string[]> {
   return (await topics.find('chat', { limit: Infinity })).map(({ id }) => id).sort()
 }
@@ -205,6 +210,7 @@ test('buckets that both sides of a partition have filled with the largest entrie
   for (let at = 0; at < 62; at++) await (await peerAt(network, at, { addresses })).announce('chat')
   network.heal()
   await network.advance('3m')
+  // The 62 peers, and Ann's withdrawal.
   assert.equal((await entriesAt(ben)).length, 63)
   await (await peerAt(network, 0, { addresses })).withdraw('chat')
   assert.equal((await found(ben)).length, 61)
@@ -343,6 +349,8 @@ test('a visiting node with a wrong clock announces and finds, although it has on
   assert.deepEqual(await found(ann), [visitor.id])
 })
 
+// The median round trip to the 20 peers that a search finds must be below this `share` of the
+// median to all peers.
 for (const [count, tag, share] of [
   [150, '', 0.7],
   [10_000, ' [release]', 0.3]

@@ -107,6 +107,7 @@ describe('a watch', () => {
     const changes = here.client.watch('k')
     await next(changes)
     const at = Number(first.slice(-1))
+    // Of the nodes 1 and 2, the one that survives.
     const other = cluster.member(3 - at)
     cluster.kill(at)
     const { context } = await other.client.get('k')

@@ -59,6 +59,10 @@ for (const space of ['always-writable', 'ordered'])
       })()
     }
     await network.advance('1s')
+    /**
+     * The number of runs behind the watchers' values: each run of `onGet` has its own random
+     * number.
+     */
     const draws = (from: number) => new Set(last.slice(from).map((value) => value[3])).size
     assert.equal(draws(0), 30, 'each first get is an ordinary one')
     for (const [n, from] of [
