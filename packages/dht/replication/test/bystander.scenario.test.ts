@@ -1,4 +1,5 @@
-// When node A looks for its own copy in a read that it may leave to the coordinator.
+// Tests that a node which is no home of a key reads its own disk for a get only if it may hold a
+// copy. The notation of the traces is in scenario.ts.
 import { it } from 'node:test'
 import { type Layer, scenario } from './scenario.ts'
 

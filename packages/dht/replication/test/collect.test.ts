@@ -1,4 +1,5 @@
-// Exports: one node collects the objects of all.
+// Tests how one node collects the objects of all nodes for an export, page by page. A list of keys
+// has at most 256. Copies of up to 4 KiB are read in batches of up to 60,000 bytes.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { OLDEST_PEER } from '@halley/membership'
@@ -18,6 +19,7 @@ import type { BackgroundParts } from '../src/parts.ts'
 import { collect } from '../src/repair/collect.ts'
 import { Homes } from './homes.ts'
 
+/** Runs an export at A, and returns its pages. */
 function collectAll(homes: Homes): Collected[] {
   const pages: Collected[] = []
   for (
@@ -36,6 +38,7 @@ function collectAll(homes: Homes): Collected[] {
   return pages
 }
 
+/** How many copies were read one by one, and how many batches. */
 function reads({ traffic }: Homes) {
   return {
     alone: traffic.get('read')?.messages ?? 0,
@@ -169,6 +172,7 @@ it('collect: a page has no more than the largest record, also if many are read a
   for (const key of keys)
     homes.hold('B', key, { context, siblings: siblings.map((one) => ({ ...one, state })) })
   homes.start()
+  // The largest record has 8.1 MiB, so eight of these values fit into a page.
   const pages = collectAll(homes).map(({ objects }) => objects.map(({ key }) => key))
   assert.deepEqual(
     pages.map(({ length }) => length),

@@ -1,4 +1,6 @@
-// How many copies are missing: counted by one node, from the sums of all homes.
+// Tests how one node counts missing copies, by comparing the hash trees of all homes. In the
+// result, `short: [30, 40]` means that 30 objects lack one copy, and 40 lack two. A cell is one of
+// 4,096 parts of the key space.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { positionOf } from '@halley/model'
@@ -20,6 +22,7 @@ function homesWith(...counts: readonly number[]): Homes {
   return homes
 }
 
+/** Counts at A. With the previous count, `before`, only what was missing then too is reported. */
 function countAt(homes: Homes, before?: CopyCount): CopyCount {
   homes
     .core('A')

@@ -1,4 +1,5 @@
 // The counters of replication, as traces of node A.
+// The notation is in scenario.ts.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { REPLICATION_DEFAULTS } from '../src/options.ts'
@@ -221,6 +222,7 @@ describe('the hints that operators see', () => {
     core.hinted('C', 'l', 4_000)
     core.up('D', 5_000)
     emitted.length = 0
+    // The time is now 5,000. A home's next try comes 10 s after its first hint.
     assert.deepEqual(core.hints.kept, [
       { home: 'C', copies: 2, sending: 0, up: true, oldestMs: 2_000, nextTryMs: 8_000 },
       { home: 'B', copies: 1, sending: 0, up: false, oldestMs: 4_000, nextTryMs: 6_000 }

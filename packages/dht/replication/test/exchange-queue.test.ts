@@ -1,4 +1,6 @@
-// The order of exchanges. Each test is the list of peers in the order of their turns.
+// Tests the order in which a node runs its anti-entropy exchanges. A plan is one exchange: a peer,
+// and the regions of the key space to compare with it. An expected value such as `CB` lists the
+// peers in the order of their turns.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { REGION_BITS, regionOf } from '@halley/model'
@@ -105,6 +107,7 @@ describe('a peer whose exchanges are fruitless', () => {
 
   it('has to wait, each time twice as long, and no longer after one that brought something', () => {
     const queue = new ExchangeQueue(1_000)
+    // The third fruitless exchange is followed by a wait of two periods, and the fourth by four.
     for (let count = 0; count < 4; count++) queue.ended(plan('B'), { ...end, learned: 0 }, 0)
     assert.deepEqual([isNext(queue, 3_999), isNext(queue, 4_000)], [false, true])
     queue.ended(plan('B'), { ...end, learned: 1 }, 4_000)

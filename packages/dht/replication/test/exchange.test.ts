@@ -1,5 +1,5 @@
-// Exchanges between whole replication cores. They make homes alike, at a cost in proportion to the
-// differences, and a peer that lies cannot cause much work.
+// Tests anti-entropy exchanges between whole replication cores (homes.ts). They make homes alike,
+// at a cost in proportion to the differences, and a peer that lies cannot cause much work.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Key, type Message, merge, type ObjectRecord } from '@halley/model'
@@ -220,6 +220,7 @@ function isAlike(homes: Homes, keys: number): boolean {
   return true
 }
 
+/** Replaces the sums of each region with false ones: 16 sums of 12 bytes. */
 function lying(message: Message & { type: 'sums' }, salt: number): Message {
   return { ...message, parts: message.parts.map(() => new Uint8Array(192).fill(salt)) }
 }

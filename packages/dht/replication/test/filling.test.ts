@@ -14,6 +14,7 @@ const TWO: HomesOptions = { quorum: { n: 2, r: 1, w: 1 } }
 const NOTHING: Ranges = { complete: true, of: () => [] }
 const BUSY: Failure = { code: 'BUSY', message: 'too many wait' }
 
+/** Nodes that have yet to start. Each of `holders` has all KEYS copies. */
 function holding(
   names: string,
   holders: string,
@@ -42,6 +43,7 @@ function sent(homes: Homes, type: Message['type']): number {
   return homes.traffic.get(type)?.messages ?? 0
 }
 
+/** Asserts that the node has all keys within `ms`. */
 function fill(homes: Homes, name: NodeId, ms: number): void {
   homes.pass(ms, () => homes.disk(name).index.entries().length === KEYS)
   assert.equal(homes.keys(name).length, KEYS)
@@ -217,6 +219,8 @@ it('a former home that has dropped many copies soon offers the others again', ()
   assert.deepEqual(homes.keys('A'), [])
 })
 
+// 17 are the 16 `transfersAtOnce`, and the one value of 1 MiB that fits into the window
+// (throttle.ts).
 describe('large values', () => {
   const state = new Uint8Array(1024 * 1024)
   const large = { ...SMALL, siblings: SMALL.siblings.map((one) => ({ ...one, state })) }
@@ -270,5 +274,6 @@ it('on an open network, a home checks each copy of a former home with the other 
   for (let id = 0; id < 1_000; id++)
     homes.forge('A', 'B', { type: 'write', id, key: `key ${id}`, record: SMALL, background: true })
   homes.pass(100)
+  // 224 checks run at a time (BACKGROUND_INQUIRIES in senders.ts), and the others wait.
   assert.deepEqual([sent(homes, 'read'), sent(homes, 'stored'), most], [1_000, 1_000, 224])
 })

@@ -1,4 +1,5 @@
-// Which nodes have to lack a key before a batch of imports takes it for free.
+// Tests which nodes (the "witnesses") have to confirm that they lack a key before a batch of
+// imports treats it as free.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type FreeKeysInit, findFreeKeys, witnessesOf } from '../src/import/free-keys.ts'
@@ -7,6 +8,9 @@ import { TRUSTED_MEMBERS } from '../src/preference-lists.ts'
 
 const FULL_LIST = 'ABCDEFGHIJKLMNOPQRST'
 
+// With N = 3 and R = W = 2, the list is followed until five nodes are up and not new. There are no
+// witnesses if two on the way are down, if fewer than two are up, or if a full list of 20 ends
+// first.
 for (const [list, newNodes, down, witnesses] of [
   ['ABCDEFG', '', '', 'ABCDE'],
   ['ABCDEFG', '', 'B', 'ACDEF'],

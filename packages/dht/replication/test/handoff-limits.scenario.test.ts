@@ -1,5 +1,6 @@
 // The limits of hinted handoff, as traces of node A: retries, the limits on hints, homes that never
 // come back.
+// The notation is in scenario.ts. Handoff is retried every 10,000 ms (`handoffRetryMs`).
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { REPLICATION_DEFAULTS } from '../src/options.ts'

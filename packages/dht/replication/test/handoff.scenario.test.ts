@@ -1,4 +1,5 @@
 // Hinted handoff (Dynamo, section 4.6), as traces of node A.
+// The notation is in scenario.ts.
 import { describe, it } from 'node:test'
 import { scenario } from './scenario.ts'
 

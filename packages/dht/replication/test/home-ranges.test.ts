@@ -22,6 +22,11 @@ const NEIGHBOURS: readonly Neighbour[] = ['A', 'B', 'C', 'D'].map((id, at) => {
   return { id, position }
 })
 
+/**
+ * The ranges of node A. `lines` has each change. `11000 ACD for ABC` means that from the time
+ * 11,000 the homes are A, C and D, and would be A, B and C if all nodes were up. A node is replaced
+ * 10 s after it goes down, and counts again 250 ms after its return.
+ */
 function setUp() {
   const lines: string[] = []
   const homeRanges = new HomeRanges('A', OPTIONS, (ranges, now, all) => {
@@ -93,6 +98,7 @@ describe('home ranges', () => {
   })
 })
 
+/** A node whose position begins with these 32 bits. */
 function neighbour(word: number): Neighbour {
   const position = new Uint8Array(32)
   new DataView(position.buffer).setUint32(0, word)

@@ -8,6 +8,10 @@ import { Homes } from './homes.ts'
 
 const HELD = record('{b1} b1=x')
 
+/**
+ * Begins an operation at A, and holds all answers back for 1.8 s. Then delivers B's answer of this
+ * type twice. Returns what A has told the objects core.
+ */
 function endsOf(type: Message['type'], begin: (homes: Homes) => void, holders = 'ABC'): string[] {
   const homes = new Homes('ABCDEFG')
   for (const name of holders) homes.hold(name, 'k', HELD)

@@ -1,5 +1,9 @@
-// Copies that are not needed here any more, between whole replication cores. There are four nodes.
-// The homes of every key are B, C and D, and A has copies that it should not have.
+// Tests when nodes drop copies, between whole replication cores (homes.ts). The homes of every key
+// are B, C and D. A "leftover" is a copy at A, which is no home.
+//
+// Tombstones are purged after the grace time. So if the homes lack an older copy, the object may
+// have been deleted. Only homes that were there when it was written can prove that. The set-ups
+// `withLeftover`, `old`, `spent` and `returned` are at the end of the file.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { isOwned, type Message, type NodeId, ownedKey, type Ranges } from '@halley/model'
@@ -524,7 +528,8 @@ function withLeftover(
 
 /**
  * Nodes at the time of two grace times. A holds a copy that was written at the time 0. The homes,
- * from B on, have `copies`. All nodes have been present since `since`.
+ * from B on, have `copies`. All nodes have been present since `since`: -1 is before the write, and
+ * 1 after it.
  */
 function old(copies: readonly string[], since: number, options = OPTIONS): Homes {
   const names = 'BCD'.slice(0, copies.length)
@@ -577,11 +582,13 @@ function returned(
   return homes
 }
 
+/** The ranges with which these nodes are the homes of all keys, and the others of none. */
 function placed(names: string): (name: NodeId) => Ranges {
   return (name) =>
     names.includes(name) ? everything([...names]) : { complete: true, of: () => [] }
 }
 
+/** An edit that writes a new version at this time. */
 function fresh(now: number) {
   const [sibling] = record('{a1} a1=new').siblings
   const { dot: _, ...content } = sibling as NonNullable<typeof sibling>

@@ -22,6 +22,7 @@ function placed(): { absence: Absence; resumed: () => number } {
   return { absence, resumed: () => times }
 }
 
+// Each row: how far the monotonic and the wall clock have moved, and whether that was a pause.
 const table: [string, { now: number; wall: number }, boolean][] = [
   ['the process was stopped', { now: DAY, wall: DAY }, true],
   ['the machine slept, and its monotonic clock with it', { now: 10, wall: DAY }, true],

@@ -1,4 +1,10 @@
-// When a node doubts that a key is free, and when it ceases to.
+// Tests when a node refuses to say "not found", because all homes of the key may be down. The key
+// is then "in doubt". src/repair/outages.ts explains views and advice, and
+// src/repair/inheritance.ts explains claims, tellers, heirs and the kinds of notices.
+//
+// `new Observer('D', 'ABCDE').sees('DE')` is node D, which has seen A to E up, and now sees only
+// itself and E. So the three homes A, B and C have gone together. Each `sees` lets 5 s pass by
+// default.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Tenures } from '@halley/membership'
@@ -17,6 +23,7 @@ import { LEFT_NOTICE, Outages, type StoredOutages } from '../src/repair/outages.
 
 const DAY = 24 * 3_600_000
 
+/** The first 32 bits of a node's position. A larger `shift` spreads the nodes further apart. */
 const wordOf = (id: string, shift = 0): number =>
   (positionOf('key').high ^ (id.charCodeAt(0) << shift)) >>> 0
 
@@ -36,6 +43,11 @@ class Observer {
   readonly #tenures: Tenures
   #now = 0
 
+  /**
+   * @param up the nodes that are up at the start
+   * @param stored what an earlier process has left on the disk, which makes this a restart
+   * @param shift see `wordOf`
+   */
   constructor(self: string, up: string, stored?: StoredOutages, shift = 0, isPrivate = false) {
     this.#shift = shift
     this.options = {
@@ -169,6 +181,7 @@ test('neighbours that keep coming and going cause few stores, and the last state
 })
 
 test('a node that misses more homes than a notice can name gives no advice', () => {
+  // A notice names at most 372 homes (TOLD_HOMES in outages/advice.ts).
   for (const [count, notices] of [
     [300, 1],
     [400, 0]
@@ -191,7 +204,10 @@ test('a neighbour that came after an outage cannot advise that it is over', () =
   assert.equal(node.doubts, true)
 })
 
-/** Says that three nodes have been missing for an hour, and held all keys. */
+/**
+ * Says that three nodes have been missing for an hour, and held all keys. `homes` are their words,
+ * and `keys` is the span of all 2 ** REGION_BITS regions.
+ */
 const claim = (homes = '1 2 3', ageMs = DAY / 24): Message =>
   notice('doubt', { ageMs, homes, keys: '0 1048576' })
 
@@ -217,6 +233,7 @@ test('an inherited doubt survives a restart, and ends a day after the outage, or
     return node
   }
   assert.equal(new Observer('A', 'ABC', heir().outages.stored, 29).doubts, true)
+  // The outage was an hour old when it was claimed, so 0.958 days are left.
   assert.equal(heir().sees('ABC', 0.95 * DAY).doubts, true)
   assert.equal(heir().sees('ABC', 0.96 * DAY).doubts, false)
   const freed = heir()
@@ -243,6 +260,7 @@ test('a node takes no doubt from within its own time as a home, nor a malformed 
   assert.deepEqual([old.doubts, node.doubts], [false, false])
   for (let first = 4; first < 100; first++)
     node.sees('ABC', 3_000).outages.receive('B', claim(`${first} 2 3`))
+  // At most 16 doubts are accepted from one teller (DOUBTS_OF_A_NODE).
   assert.equal(node.outages.stored?.views.length, 16)
 })
 

@@ -1,5 +1,6 @@
-// The verifier's cache of decoded keys: a put examines only what it changes, and leaves the cached
-// state alone.
+// Tests the verifier's cache of the decoded states of owned keys, whose entries are signed. A
+// "join" adds entries to a record. `held` is the decoded state before it, and `kept` the one after
+// it. A join must leave the cached state alone. A key has room for five entries of 60,000 bytes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng } from '@halley/basics'
@@ -81,6 +82,7 @@ test('the cache of decoded states is bounded by their bytes', () => {
     for (let seq = from; seq < to; seq++)
       join(EMPTY_RECORD, [entryOf('a', seq, '1'.repeat(60_000))])
   }
+  // The cache holds 4 MiB, which are fewer than 70 such states.
   fill(2, 60)
   // A state counts once, however often it is joined.
   for (let again = 0; again < 12; again++) fill(59, 60)

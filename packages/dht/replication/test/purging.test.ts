@@ -1,5 +1,8 @@
 // Purging tombstones and shrinking expired values, between whole replication cores. The homes of
 // every key are A, B and C.
+//
+// A tombstone may be purged once it is GRACE old. An expired value is first "shrunk" to a
+// tombstone.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { digestOf, type Key, type Message, type ObjectRecord, packBits64 } from '@halley/model'
@@ -21,6 +24,7 @@ const deleted = (dueInMs = 0) => withEnd('{a2} a2=†', { writtenAt: START + due
 const expiring = (inMs: number) =>
   withEnd('{a1} a1=x', { writtenAt: START - 1, expiresAt: START + inMs })
 
+/** Nodes that have yet to start, at the time START. A, B and C each have all these copies. */
 function holding(
   copies: Iterable<readonly [Key, ObjectRecord]>,
   options: HomesOptions = {},
@@ -37,15 +41,18 @@ function many(count: number, make: (at: number) => ObjectRecord): [Key, ObjectRe
 }
 
 const sent = (homes: Homes, type: Message['type']): number => homes.traffic.get(type)?.messages ?? 0
+/** How many copies each node has. */
 const sizes = (homes: Homes, names = 'ABC'): number[] =>
   [...names].map((name) => homes.keys(name).length)
 
+/** How many objects lack one copy, how many two, and so on, as counted by A. */
 function missingCopies(homes: Homes): readonly number[] | undefined {
   homes.core('A').background(homes.now).take({ type: 'operator.count', id: 1 })
   homes.pass(100)
   return homes.counted.at(-1)?.short
 }
 
+/** The message that says that the homes have agreed to purge this copy. */
 function endMessage(key: Key, copy: ObjectRecord): Message & { type: 'end' } {
   return {
     type: 'end',
@@ -350,6 +357,7 @@ describe('a sweep', () => {
       homes.core('A').tick(homes.now + 20 * MINUTE)
     })
     homes.pass(2 * MINUTE)
+    // A batch ends once it has 4 MiB, which is after five of these values.
     assert.deepEqual([most, homes.core('A').counts.all().copiesShrunk], [5, 20])
   })
 

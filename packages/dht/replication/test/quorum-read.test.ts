@@ -10,6 +10,7 @@ interface Setting {
   /** The node that reads. By default it is none of the list. */
   readonly self?: string
   readonly list?: string
+  /** N.R.W */
   readonly quorum?: string
   readonly down?: string
   /** Nodes that have joined lately. */
@@ -25,8 +26,10 @@ interface Setting {
 }
 
 /**
- * A read of `list` (one letter a node); its steps are reported as `B says {b1} b1=x`, `B is silent`
- * and `time passes`.
+ * Starts a read of `list` (one letter a node). `asks` has the nodes that it asks first. `hear`
+ * takes events: `B says {b1} b1=x`, `B full, {b1} b1=x` (B has no free storage), `B is silent` and
+ * `time passes`. For each, it returns the read's phase (see quorum-read.ts) and the further nodes
+ * that it asks.
  */
 function reading({
   self = 'Z',
@@ -269,6 +272,7 @@ describe('quorum read: the object seems not to exist', () => {
     assert.equal(reading({ ...setting, maybeNew: true }).hear(...empty)[2], 'reading')
   })
 
+  // An early node became a home before its neighbours held any copy.
   for (const [early, steps] of [
     ['BDE', ['reading, asks DE', 'settled']],
     ['BD', ['reading, asks DE', 'reading, asks FGHIJKL']]

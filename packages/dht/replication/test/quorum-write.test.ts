@@ -8,13 +8,19 @@ import { QuorumWrite, type Recipient } from '../src/coordinate/quorum-write.ts'
 interface Setting {
   readonly self?: string
   readonly list?: string
+  /** N.R.W */
   readonly quorum?: string
   readonly down?: string
   readonly strict?: boolean
+  /** The node on another machine that also gets a copy, if all homes share one machine. */
   readonly outsider?: string
 }
 
-/** A write by `self`; placings read as `B`, or as `D for B` where D keeps a hinted copy. */
+/**
+ * A write by `self`. `here` begins it, stores the coordinator's own copy, and returns the nodes
+ * that are sent one: `B`, or `D for B` if D keeps it with a hint for B. `hear` takes `B stored` and
+ * `B failed`. For each, it returns the write's phase (see quorum-write.ts) and any further copies.
+ */
 function writing({
   self = 'A',
   list = 'ABCDE',

@@ -1,4 +1,6 @@
 // Quorum reads at coordinator A, as traces.
+// The notation is in scenario.ts. A `narrow` read asks only R homes at first. `told C {a1} a1=x`: C
+// has forwarded the request, and has sent these versions along.
 import { describe, it } from 'node:test'
 import { scenario } from './scenario.ts'
 

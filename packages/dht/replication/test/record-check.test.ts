@@ -1,5 +1,5 @@
-// Damage of a disk where no request reads, between whole replication cores. All nodes are homes of
-// every key.
+// Tests the background check that reads every stored copy, and so finds damage that no request
+// meets. All nodes are homes of every key.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { record, show } from '../../model/test/words.ts'

@@ -1,5 +1,6 @@
 // What a replica stores beside the record: its own state of the object, and the hints of copies
 // that it keeps for other homes.
+// `Log` in words.ts explains the expected lines.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { record } from '../../model/test/words.ts'

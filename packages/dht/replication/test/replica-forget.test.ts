@@ -1,5 +1,6 @@
-// Copies that are forgotten, and begun again. No dot is issued twice, and nothing that other nodes
-// still hold is lost.
+// Tests copies that a replica drops ("forgets"), and later begins again. No dot may be issued
+// twice, so the new copy has a higher epoch, and each epoch writes as another actor. Nothing that
+// other nodes still hold is lost. `Log` in words.ts explains the expected lines.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { actorOf, EMPTY_RECORD, merge, type ObjectRecord } from '@halley/model'
@@ -213,6 +214,9 @@ describe('replica: a disk that fails while it forgets', () => {
 describe('replica: a version vector that has pruned its own entry', () => {
   const later = actorOf(actor('a'), 1)
 
+  /**
+   * A replica that has written a1, and then merged a record that prunes its entry. `stale` has a1.
+   */
   function pruned(): { bench: Bench; stale: ObjectRecord } {
     const bench = new Bench({ vectorKeep: 1, vectorGraceMs: 100_000 })
     bench.write({ edits: [put('x')] })

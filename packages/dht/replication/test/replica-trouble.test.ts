@@ -1,5 +1,6 @@
 // The replica in trouble: disks that refuse, records that are full, callers that call again from
 // within an answer.
+// `Log` in words.ts explains the expected lines.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type ObjectRecord, RECORD_SIBLINGS } from '@halley/model'

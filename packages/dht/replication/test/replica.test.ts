@@ -1,5 +1,6 @@
 // The replica: this node's own copies. Each test is the log of its effects and of what readers and
 // writers are told.
+// `Log` in words.ts explains its lines.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { record } from '../../model/test/words.ts'

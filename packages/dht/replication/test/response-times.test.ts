@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Hedging, ResponseTimes } from '../src/coordinate/response-times.ts'
 
+/** Returns a function that orders nodes as the node S would after these answers. */
 function after(...answers: readonly [node: string, ms: number][]): (nodes: string) => string {
   const times = new ResponseTimes()
   for (const [node, ms] of answers) times.answered(node, ms)
@@ -31,6 +32,7 @@ describe('response times', () => {
   it("make no replica late for this node's own wait", () => {
     const hedging = new Hedging(10, () => 200)
     for (let count = 0; count < 16; count++) hedging.answered(30)
+    // Twice the 30 ms of the answers, and the 200 ms for which this node keeps them waiting.
     assert.equal(hedging.begin(), 260)
   })
 
@@ -48,6 +50,7 @@ function hedgingAfter(answers: readonly number[], leastMs = 10): Hedging {
   return hedging
 }
 
+/** Answers of 1 to 64 ms. Their 95th percentile is 61, and that of the first 16 is 16. */
 const STEADY = Array.from({ length: 64 }, (_, at) => at + 1)
 
 describe('hedging', () => {

@@ -85,6 +85,8 @@ describe('rpcs', () => {
     assert.deepEqual([rpcs.expire(19), rpcs.expire(20), rpcs.expire(30)], [[], ['B'], ['C']])
   })
 
+  // The peer has 1,000 ms after the lost time. But the RPC fails at 8,000 at the latest, and the
+  // peer is not suspected if that has cut its time short.
   for (const [lostMs, failsAt, suspects] of [
     [0, 1_000, ['B']],
     [3_000, 4_000, ['B']],

@@ -6,6 +6,28 @@
 //     load k
 //   > loaded k {a1} a1=x
 //     store 0: k {a2} a2=y
+//
+// Records such as `{a1} a1=x` are in the notation of dht/model/test/words.ts, and `as 3.2.2` is the
+// quorum N.R.W. The clock starts at 0. Each effect on the left is answered by an input on the
+// right:
+//
+//   locate k               > located k ABCD       the key's preference list; the first N are homes
+//   load k                 > loaded k {a1} a1=x   A's own copy; `unloaded`: the disk has failed
+//   store 0: k …           > written 0            it is durable; `unwritten`: the disk has failed
+//   to B: read 1 k         > from B record 1 …    RPC 1 and its answer; `failed 1`: a refusal
+//   to B: write 2 k …      > from B stored 2      with `for C`, B keeps it with a hint for C
+//
+// The other lines:
+//
+//   > read 1 k             turn 1 needs a quorum read, which ends as `reconciled` or `unread`
+//   > write 1 k …          ends as `committed`, with the new dots, or as `uncommitted`
+//   > at 1000              the time; an RPC times out after 1,000 ms, and its peer is `silent`
+//   > down B, up B         B counts as down, or as up; `lost B`: its connection has broken
+//   > hinted C k           A's disk has a hint for C; a store adds `hints` and drops `unhints`
+//   > load?, counts?       prints what is in flight (`questions` are RPCs), or the counters
+//
+// A dot such as `61` is the first write of an actor that begins with 6. A takes that new actor
+// after its disk has refused a store.
 import assert from 'node:assert/strict'
 import type { ClientResponse, Message, ObjectRecord, Quorum, ReadScope } from '@halley/model'
 import { actor, record, show, showDot, showVector } from '../../model/test/words.ts'

@@ -6,6 +6,7 @@ import { EMPTY_RECORD, type ObjectRecord } from '@halley/model'
 import { record } from '../../model/test/words.ts'
 import { Screening } from '../src/coordinate/screening.ts'
 
+/** A record whose versions have an onUpdate (a "guard"), and are of the incarnation `born`. */
 function guarded(text: string, born: string): ObjectRecord {
   const { context, siblings } = record(text)
   const code = { source: '', hash: '', handlers: ['onUpdate'] }

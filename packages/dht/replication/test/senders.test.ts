@@ -1,5 +1,6 @@
 // Whose records a node merges on an open network. The homes of every key are A, B and C; D and E
 // follow them in the list.
+// src/replica/senders.ts explains the verdicts: unguarded, proved, beside, forged and late.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
@@ -21,6 +22,7 @@ import { everything, Homes, type HomesOptions } from './homes.ts'
 
 const KEY = 'k'
 const MINUTE = 60_000
+// Incarnation ids. Only a node that has held a copy of the object knows OWN.
 const [OWN, FOREIGN] = ['1'.repeat(16), '2'.repeat(16)]
 const CODE = { source: 'guard', hash: sha256('guard'), handlers: ['onUpdate'] }
 
@@ -29,10 +31,12 @@ function recordOf(text: string, parts: Partial<Sibling>): ObjectRecord {
   return { ...rest, siblings: siblings.map((one) => ({ ...one, writtenAt: 2_000_000, ...parts })) }
 }
 
+// The object at the homes, E's later version of it, and another object that E has put beside it.
 const REAL = recordOf('{a1} a1=mine', { born: OWN, code: CODE })
 const LATER = recordOf('{a1 e1} e1=later', { born: OWN, code: CODE })
 const SIBLING = recordOf('{e1} e1=theirs', { born: FOREIGN })
 
+/** Records with which E tries to change the object without knowing OWN. */
 const FORGED: Record<string, ObjectRecord> = {
   'a value over it': recordOf('{a1 e1} e1=theirs', { born: FOREIGN }),
   'a tombstone': recordOf('{a1 e1} e1=theirs', {
@@ -49,6 +53,7 @@ const FORGED: Record<string, ObjectRecord> = {
   'a sibling that no partition explains': SIBLING
 }
 
+/** Five running nodes. `{ AB: REAL }` gives A and B that copy. */
 function started(held: Record<string, ObjectRecord>, options: HomesOptions = {}): Homes {
   const homes = new Homes('ABCDE', { isOpenNetwork: true, limitsCopies: true, ...options })
   for (const [names, copy] of Object.entries(held))
@@ -248,6 +253,7 @@ describe('a former holder', () => {
     homes.pass(ms)
   }
 
+  /** A, B and C hold REAL, and no node has come or gone for eleven minutes. */
   function settled(options: HomesOptions = {}): Homes {
     const homes = new Homes('ABCDE', {
       isOpenNetwork: true,

@@ -1,4 +1,5 @@
 // Quorum reads that several gets for watchers share.
+// A get may join a read for 25 ms after its start.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import type { ReadObject } from '@halley/model'

@@ -1,5 +1,8 @@
 // Timers that cannot run hold up no others, and take bounded memory and work. The disk is computed,
 // so that it can hold any number of them.
+//
+// The bounds come from duties/timers.ts. It reads pages of 1,000 timers, holds at most four pages,
+// and keeps at most 1,000 timers for a retry.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Counts } from '@halley/basics'

@@ -52,6 +52,7 @@ describe('hints', () => {
 
     sent.length = 0
     homes.pass(MINUTE)
+    // A retry comes every 10 s, and sends `handoffsAtOnce` copies.
     assert.equal(sent.length, 6 * 16)
 
     homes.core('A').hinted('B', 'fine/0', homes.now)
@@ -113,6 +114,7 @@ describe('copies that a home refuses in an exchange', () => {
 describe('merges that cannot read their objects', () => {
   const SIBLINGS = record('{a1 b1} a1=x!merge b1=y!merge')
 
+  /** A node whose `count` merges have each failed. With `hangs`, further ones never end. */
   function stuck(count: number) {
     const homes = new Homes('A', { quorum: { n: 1, r: 1, w: 1 } })
     for (const key of keysLike('stuck', count)) homes.hold('A', key, SIBLINGS)
@@ -142,6 +144,7 @@ describe('merges that cannot read their objects', () => {
     homes.pass(10_000)
     homes.forge('C', 'A', { type: 'write', id: 7, key: 'fine', record: SIBLINGS })
     homes.pass(1_600)
+    // Four retries may be in progress at a time. The fifth merge is the new one.
     assert.deepEqual([begun.length, begun.at(-1)], [5, 'fine'])
   })
 })

@@ -1,5 +1,6 @@
-// What a node keeps and says of stuck objects is bounded, and ends with its cause.
-// test/features/conflicts/stuck.test.ts has whole objects.
+// Tests the reports of stuck objects, whose siblings stay unmerged or whose merges or ticks keep
+// failing. A case is reported once it has lasted a minute, and ends with its cause. Memory and log
+// lines are bounded. test/features/conflicts/stuck.test.ts has whole objects.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BUCKET_PIN, type Key, type Message, type ObjectRecord, TOPIC_PREFIX } from '@halley/model'
@@ -16,6 +17,9 @@ function withTimer(due: number): ObjectRecord {
   return { ...one, siblings: one.siblings.map((version) => ({ ...version, timers })) }
 }
 
+/**
+ * `lines` has what A has logged. `counts` gives its cases of each kind, with `+` if there are more.
+ */
 function started() {
   const homes = new Homes('ABC')
   const lines: string[] = []

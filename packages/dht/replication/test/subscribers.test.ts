@@ -22,6 +22,9 @@ it('a node that has filled the room gives way to others, and cannot take it back
     ROOM
   )
   const keys = Array.from({ length: 2 * ROOM }, (_, at) => `key ${at}`)
+  /**
+   * Each node asks to watch all keys. Returns a node's letter for each subscription that it holds.
+   */
   const watchAll = (...nodes: readonly string[]): string => {
     for (const node of nodes)
       for (const key of keys) subscribers.watch(node, { type: 'watch', id: 1, key, forMs: 1_000 })

@@ -56,6 +56,7 @@ describe('the throttle of background work', () => {
         assert.equal(throttle.tick(clock.now), true)
         continue
       }
+      // 3 pieces, and the 10 copies of the window.
       assert.equal(ends.length, 13)
       clock.now += batchMs
       workedMs += batchMs
@@ -81,6 +82,7 @@ describe('the throttle of background work', () => {
     return 0
   }
 
+  // At 25 %, a pause is three times as long as the work. The first 300 ms are on credit.
   it('lets a small job run without a pause, and pauses for at most a second', () => {
     assert.deepEqual(
       [100, 101, 5_000].map((ms) => pauseAfter(ms)),
@@ -109,6 +111,9 @@ describe('the throttle of background work', () => {
   })
 })
 
+/**
+ * A node's queue. `said` has `serves A1` for the RPC 1 of node A, or `failed A1` if it is refused.
+ */
 function answering(transfersAtOnce = 1): {
   clock: Clock
   queue: BackgroundQueue
@@ -195,6 +200,8 @@ describe('background RPCs of other nodes', () => {
     assert.deepEqual(said, ['serves A1', 'serves A1', 'serves A2', 'serves A3'])
   })
 
+  // A caller has up to 1,552 RPCs in flight: 16 pieces, and 96 copies for each. Beside requests a
+  // piece has only 16 copies, so 272 are served at a time.
   it('wait out a pause, as many small ones as a window has, and again after that', () => {
     const { clock, queue, said, ask } = answering(16)
     clock.isServing = true
@@ -229,6 +236,7 @@ describe('background RPCs of other nodes', () => {
     }
   })
 
+  // One RPC is served, and the queue holds 32 large ones.
   it('are refused if the queue is full', () => {
     const { said, ask } = answering()
     for (let id = 0; id < 40; id++) ask('A', id)

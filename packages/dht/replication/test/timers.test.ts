@@ -20,6 +20,7 @@ import type { Replica } from '../src/replica/replica.ts'
 
 const PATIENCE = 10_000
 
+/** The timers of the node `self`. A run lasts until the test calls `timers.ran`. */
 class Stage {
   now = 0
   readonly down = new Set<NodeId>()
@@ -242,6 +243,7 @@ describe('timers: what is in memory', () => {
     assert.equal(stage.runs.length, 10_000)
   })
 
+  // A page has 1,000 timers. The horizon is the end of the last page that was read.
   it('a timer behind the horizon stays on the disk, and is read with its page', () => {
     const stage = new Stage('A')
     for (let at = 0; at < 1_500; at++) stage.hold(`k${at}`, 1_000 + at)

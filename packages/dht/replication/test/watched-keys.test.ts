@@ -1,4 +1,5 @@
 // When the subscriptions of many watched keys are renewed, with a stand-in for their home.
+// At most 256 renewals are in flight, so renewing all keys takes 4 s.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import type { Message } from '@halley/model'

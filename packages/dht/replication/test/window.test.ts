@@ -37,6 +37,7 @@ describe('the window', () => {
   it('shrinks if answers queue for more than 500 ms, however far away the peer is', () => {
     const { answer } = windowed()
     answer(100, 50)
+    // A late answer takes half a copy off the window, and a prompt one adds one.
     assert.equal(answer(16, 551), 92)
     assert.equal(answer(16, 550), 108)
     assert.equal(answer(16, 900, 'far'), 124)
@@ -64,6 +65,11 @@ describe('the window', () => {
 describe('a throttle with a window', () => {
   const options = { transfersAtOnce: 2, repairPercent: 25 }
 
+  /**
+   * How many copies of this size may be in flight: 2 pieces, and up to 100 in the window. With
+   * these options the window holds at most 192 copies in 256 KiB, or beside requests 32 copies in
+   * 16 KiB.
+   */
   function copiesAtOnce(bytes: number, isServing = false): number {
     const throttle = new Throttle({
       options,

@@ -37,7 +37,15 @@ export function local(text: string): Uint8Array {
 }
 
 /**
- * A replica's effects and what its readers and writers are told, in the order in which it happens.
+ * A replica's effects and what its readers and writers are told, in the order in which it happens:
+ *
+ *   load k                        the disk is to read the copy; the test calls `loaded`
+ *   store 0: k {a1} a1=x          the disk is to write it; the test calls `written(0)`
+ *   r1 reads {a1} a1=x            the reader r1 gets the copy
+ *   w1 stored {a1} a1=x as [a1]   the write w1 is durable, and its edits have got these dots
+ *
+ * A dot such as `61` is the first write of an actor that begins with 6. The replica takes that new
+ * actor after its disk has refused a store.
  */
 export class Log {
   #lines: string[] = []

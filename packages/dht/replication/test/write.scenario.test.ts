@@ -1,4 +1,5 @@
 // Quorum writes at coordinator A, as traces.
+// The notation is in scenario.ts.
 import { describe, it } from 'node:test'
 import { scenario } from './scenario.ts'
 
@@ -294,6 +295,10 @@ describe('writing an object', () => {
 })
 
 describe('writing an object that changes with every get', () => {
+  /**
+   * Two gets change the object (`got=`), at 0 and at 400. The second version has gone only to B. C
+   * is to get the latest one 500 ms later, at 900 (coordinate/late-copies.ts).
+   */
   const ONCE = `
       > write 1 k got=x over a1 on {a1} a1=w
         locate k

@@ -1,4 +1,6 @@
-// How many requests are let in: a table of servers of different speed, and the bounds of the limit.
+// Tests admission control: the limit on requests in flight adapts to the speed of the server, and
+// is shared between origins. The second argument of `Admission` is the share that one origin may
+// use, and `begin` returns undefined if it admits the request.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { ADMISSION_DEFAULTS, Admission, type AdmissionOptions } from '../src/request/admission.ts'
@@ -64,6 +66,7 @@ describe('admission', () => {
     )
   })
 
+  // Each row: the server's milliseconds for a request, and the requests per second, for a minute.
   const table: [string, number, number, (run: Run) => void][] = [
     ['refuses nobody while there is capacity', 1, 800, ({ refused }) => assert.equal(refused, 0)],
     [

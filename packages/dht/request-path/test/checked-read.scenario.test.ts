@@ -1,8 +1,10 @@
-// Gets that the coordinator answers from its own copy, while the client's node asks another home,
-// as traces of node A. It is no home of `k`.
+// Tests checked gets: the coordinator answers from its own copy (`alone`), while the client's node
+// reads a second home to confirm that the copy is current. The traces (scenario.ts) are those of
+// the client's node A, which is no home of `k`. The second home is late after 100 ms.
 import { describe, it } from 'node:test'
 import { scenario } from './scenario.ts'
 
+/** A cannot answer the get itself. It asks the coordinator B for the reply, and C for its copy. */
 const BEGIN = `
       > request 5 get k
         locate k

@@ -1,4 +1,5 @@
-// Gets of active objects through a node that is no home, across whole nodes.
+// Tests gets of an object with an onGet through E, which is no home. E checks the coordinator's
+// reply by reading a second home, unless the handler changes the object. Either way it runs once.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { encodeValue } from '@halley/model'

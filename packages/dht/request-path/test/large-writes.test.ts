@@ -1,4 +1,4 @@
-// The queue of large writes.
+// Tests the queue that limits the bytes of large writes in flight.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LargeWrites } from '../src/request/large-writes.ts'
@@ -20,5 +20,6 @@ test('four writes of 1 MiB run at a time, 64 queue in order, and small ones pass
   writes.ended(1)
   assert.deepEqual(begun, [4, 6])
   for (let id = 2; id < 70; id++) writes.ended(id)
+  // All 64 that were queued, except the abandoned write 5.
   assert.equal(begun.length, 63)
 })

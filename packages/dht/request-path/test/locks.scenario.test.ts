@@ -28,6 +28,7 @@ function scenario(text: string): void {
   })
 }
 
+// A borrower may begin to write for 4,800 ms: 80 % of the lease, which is `coordinatorTimeoutMs`.
 it('a turn with conditions does not write once the lender may have taken its lock back', () => {
   scenario(`
     > acquire 1

@@ -40,6 +40,7 @@ function newCluster(): Cluster {
   })
 }
 
+/** The messages of one request in a new cluster. `isRepeated`: the same request was made before. */
 function messagesOf(request: Request, origin: NodeId, isRepeated: boolean): number {
   const cluster = newCluster()
   cluster.put('A', 'value', 0)
@@ -57,6 +58,10 @@ function count(cluster: Cluster, request: Request, origin: NodeId): number {
 }
 
 describe('the messages of', () => {
+  // Each row has the counts for the three ORIGINS: of the first such request, and of its
+  // repetition. An RPC is two messages. A read needs one RPC to another home, and a write one to
+  // each of the two others. Forwarding and permission are one RPC each. For a new key, three more
+  // nodes are read. A home that forwards a request sends its versions along, which saves the read.
   for (const [name, request, first, repeated] of [
     ['a get of a value', get('value'), [2, 2, 4], [2, 2, 4]],
     ['a put with a context', put('value', { context: {} }), [6, 6, 8], [6, 6, 8]],
@@ -94,6 +99,7 @@ describe('an origin that has met only objects with code', () => {
   it('sends the first get of a further key straight to its coordinator, until a sample meets a value', () => {
     const cluster = newCluster()
     assert.deepEqual(visit(cluster, 'object', get, 'E'), { messages: 4, forwarded: 64 })
+    // Every 16th request is a sample, which the origin tries to serve itself (decline-streaks.ts).
     assert.deepEqual(visit(cluster, 'value', get, 'E'), { messages: 4, forwarded: 15 })
   })
 

@@ -1,5 +1,7 @@
 // How a client's request finds its coordinator, as traces of node A, to which the client is
 // connected.
+// scenario.ts explains the notation and the timeouts. `responseOf` in
+// dht/replication/test/scenario.ts explains failures such as `BUSY!` and `NO_REPLICA@E`.
 import { describe, it } from 'node:test'
 import { scenario } from './scenario.ts'
 

@@ -1,5 +1,6 @@
 // Permission for writes that must not be made twice, as traces of node A. As the coordinator, A
 // asks for it. As the client's node, A gives it.
+// scenario.ts explains the notation and the timeouts.
 import { describe, it } from 'node:test'
 import { scenario } from './scenario.ts'
 

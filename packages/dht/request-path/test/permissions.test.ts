@@ -1,4 +1,5 @@
-// When the coordinator asks for permission to write, and what the objects core is told.
+// Tests when the coordinator asks for permission to write. If the last such request needed
+// permission, it asks at once, instead of waiting until the objects core needs it.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { KeyTraits } from '../src/request/key-traits.ts'
@@ -6,6 +7,12 @@ import { Permissions } from '../src/request/permission.ts'
 
 const GET = { op: 'get', key: 'k' } as const
 
+/**
+ * A coordinator at which one get of `k` has needed permission. `said` has its requests (`ask 2`),
+ * and what it tells the objects core (`2 may`).
+ * @param isIdle the object has no other events
+ * @param isBlocked one of them waits for a network call
+ */
 function begun({ isIdle = true, isBlocked = false } = {}) {
   const said: string[] = []
   const permissions = new Permissions({

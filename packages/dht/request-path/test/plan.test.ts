@@ -9,12 +9,17 @@ import { plan } from '../src/request/plan.ts'
 interface Case {
   readonly caller?: Partial<Caller>
   readonly quorum?: Quorum
+  /** What earlier requests have shown about the key. */
   readonly trait?: Trait
   readonly down?: string
+  /** The node to which the origin has no connection. */
   readonly parted?: string
+  /** The coordinators that have been asked already. */
   readonly tried?: string
   readonly triedItself?: boolean
+  /** How many earlier gets could have been checked. */
   readonly checkable?: number
+  /** The node that a coordinator has named instead of itself. */
   readonly redirect?: string
 }
 
@@ -25,6 +30,8 @@ const attempt = (elapsedMs: number): Case => ({
   caller: { attempt: { id: 'x', scope: '', elapsedMs } }
 })
 
+// A way is written as the values of its `Delivery` (plan.ts): the kind, the node that is asked, and
+// `true` for `isRestricted` or `isCheckable`. It is empty if no coordinator is left.
 const [LOCAL, FORWARDED, WITH_COPY] = ['local', 'forwarded A', 'with-copy A']
 const [SHORT, CHECKED, AT_HOME] = ['short true', 'short A', 'local true']
 

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { DEFAULT_QUORUM, sha256 } from '@halley/model'
 import { Proofs } from '../src/request/proofs.ts'
 
+/** A user's proof (a JWT) for a get of `k`. `req` is the hash of `signedPart` in proofs.ts. */
 function proofWith(claims: object, signature = 'x'): string {
   const req = sha256(JSON.stringify(['get', 'k', ...Array(10).fill(null)]))
   const parts = [{ alg: 'EdDSA' }, { sub: 'user', iat: 0, jti: 'one', req, ...claims }]

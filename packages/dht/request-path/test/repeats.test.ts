@@ -1,5 +1,8 @@
 // One request has at most one effect, whoever repeats it. A, B and C are the homes of every key,
 // and A is the coordinator.
+//
+// The attempts at one request share an id. `elapsedMs` is the time since the first attempt was
+// sent, so it is 0 for that one.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
@@ -22,12 +25,18 @@ import { contextOf, told, values } from './words.ts'
 
 const PUT = { op: 'put', key: 'k', value: encodeValue(1) } as const
 const ADD = { ...PUT, update: true } as const
+/** For the object of `counting`, ADD and TAKE each add one, and LOOK changes nothing. */
 const TAKE = { op: 'get', key: 'k', payload: encodeValue('take') } as const
 const LOOK = { op: 'get', key: 'k' } as const
 const UNKNOWN = { ok: false, failure: OUTCOME_UNKNOWN }
 const BUSY = { code: 'BUSY', message: 'no worker is free', details: { retryAfterMs: 100 } } as const
 
-/** The object under `k` counts its updates, and the gets that have a payload. */
+/**
+ * The object under `k` counts its updates, and the gets that have a payload. `send`, `first` and
+ * `retry` make an attempt through a node, by default with the id `one`, and return its response.
+ * `begin` does not wait for it.
+ * @param busy the nodes at which a change fails with BUSY
+ */
 function counting(onRun = () => {}, busy: ReadonlySet<string> = new Set()) {
   const cluster = new Cluster('ABCD', {
     handlers: ({ event, state, payload }, node) => {

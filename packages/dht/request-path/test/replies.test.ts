@@ -1,4 +1,6 @@
-// Clients that wait for a later reply: which reply is accepted, and when.
+// Tests clients that wait for a later reply: onGet returns nothing, and a later event answers the
+// client by its capability, a token that names the client's node. `expect` registers the client,
+// `responded` gives it the coordinator's response, and `received` a later reply.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Counts } from '@halley/basics'
@@ -43,6 +45,7 @@ function setUp(options: RepliesOptions = REPLIES_DEFAULTS): Set {
   }
 }
 
+/** The coordinator's response to a get. `silent`: the handler has returned nothing. */
 function got(value: string, silent?: true): ClientResponse {
   const reply = {
     value: encodeValue(value),
@@ -127,6 +130,7 @@ describe('a client that waits for a later reply', () => {
     const admitted = Array.from({ length: 100 }, (_, client) => expect(client, '192.0.2.1')).filter(
       (one) => !one
     )
+    // One address may take 80 % of the places.
     assert.equal(admitted.length, 80)
     assert.equal(expect(100, '192.0.2.2'), undefined)
     for (const client of [0, 1]) replies.responded(client, got('now'))

@@ -6,6 +6,18 @@
 //   > permit 1 B 7            turn 1 asks B for permission for its request 7; `client 5`: this
 //                             node's own request 5
 //
+// A `put` has code, `plain` is the put of a plain value with a context, and `source` is a get of
+// the source. The added effects:
+//
+//     coordinate 5: get k     this node serves it; `directly`: although it is not the coordinator
+//     to B: request 1 put k   it is forwarded as RPC 1; `knows {b1}`: with this node's versions
+//     to B: confirm 1 for 7   RPC 1 asks for permission for B's request 7. As an input, the same
+//                             message is `from B confirm 1 7`
+//     answer 5: ok {}         the response to the client
+//
+// A coordinator gets a ping after 250 ms, and counts as silent 1,000 ms later. Otherwise it has
+// 6,000 ms (`coordinatorTimeoutMs`), and the whole request has 8,000 ms (`requestTimeoutMs`).
+//
 // If a scenario does not load a copy, the origin sends none with its request. That keeps those
 // about other things short.
 import type { ClientRequest, Message } from '@halley/model'

@@ -1,4 +1,5 @@
-// Clients that watch objects: who gets how many gets, with a stand-in for replication.
+// Tests how many gets a node makes for the clients that watch an object, and what they are shown.
+// Replication is a fake.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
@@ -13,6 +14,7 @@ import { dot, vector } from '../../model/test/words.ts'
 import type { WatchCursor } from '../src/watchers.ts'
 import { Watchers, type WatchersInit } from '../src/watchers.ts'
 
+/** The usage of a get in which a handler has run. */
 const RAN: Usage = { instructions: 20, steps: 1_024, memory: 100 }
 const BUSY: ClientResponse = {
   ok: false,
@@ -24,7 +26,10 @@ function got(version: string, usage = NO_USAGE): ClientResponse {
   return { ok: true, op: 'get', coordinator: 'A', context: vector(version), usage, replies }
 }
 
-/** Watchers of the object k, whose homes have `version`. */
+/**
+ * Watchers of the object k, whose homes have `version`. `gets` has the open gets, and `answer`
+ * answers the oldest. `shown` has what each client was last told.
+ */
 function watchersOf(version: string) {
   const gets: { readonly id: number; readonly request: GetRequest }[] = []
   const shown = new Map<number, WatchCursor>()

@@ -18,6 +18,8 @@ function drained(...times: readonly number[]): Budget {
 }
 
 describe('a budget', () => {
+  // `spend` returns whether the bucket has just run dry. The overdraft of 100 takes 10 s to pay
+  // off.
   it('may be emptied at once, is overdrawn by the last one, and fills evenly', () => {
     const budget = new Budget(TERMS, 0)
     assert.deepEqual(
@@ -48,6 +50,7 @@ describe('a budget', () => {
     )
   })
 
+  // Each row: the times at which the budget ran dry, when it is looked at, and its penalty then.
   for (const [what, times, at, penalty] of [
     ['once', [0], 1, 1],
     ['twice within ten minutes', [0, 2 * MINUTE], 2 * MINUTE, 2],
@@ -156,12 +159,14 @@ describe('a ledger', () => {
     const ledger = new Ledger(600)
     assert.equal(ledger.spend('x', 700, 0), true)
     assert.equal(ledger.spend('x', 1_100, 2 * MINUTE), true)
+    // The bucket was full again, so the overdraft is 500. At half the rate that takes 100 s.
     assert.deepEqual(ledger.summary('x', 2 * MINUTE), {
       ...{ spent: 1_100, allowed: 300, penalty: 2, waitMs: 100_001 }
     })
     assert.equal(ledger.summary('y', 2 * MINUTE).waitMs, 0)
   })
 
+  // A ledger keeps 10,000 names with a debt, and 10,000 without.
   it('forgets those that owe nothing before those that do, however many come', () => {
     const ledger = new Ledger(600)
     ledger.spend('dry', 700, 0)

@@ -1,5 +1,8 @@
 // Tests that overdrawn budgets (debts) survive a restart, what an object's owning node may do
 // although a budget is used up, and which requests are refused without reading the object.
+//
+// Budgets are per minute. With `objectCpuMs: 5`, one handler of 8 ms overdraws the object's budget
+// by 3 ms, which takes 36 s to pay off. Debts are stored a second after they change.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Caller, encodeValue } from '@halley/model'
@@ -22,6 +25,7 @@ const RAN = {
   usage: { instructions: 0, steps: 2_000_000, memory: 0 }
 } as unknown as Outcome
 
+/** An objects core with a fake disk for its debts. Every key holds ACTIVE, owned by `ann`. */
 class Node {
   core!: Objects
   now = 1_000_000_000
@@ -71,6 +75,11 @@ class Node {
     }
   }
 
+  /**
+   * Runs an event and its handlers. Returns `ok`, the code of its failure, or the effect that it
+   * waits for: `permit` means that a write was accepted.
+   * @param micros the measured time of each handler
+   */
   event(
     request: TurnRequest,
     caller: Caller = { id: 'client' },
@@ -155,6 +164,7 @@ describe('what is owed', () => {
     for (let at = 0; at < 1_500; at++) node.event({ op: 'get', key: `k${at}` })
     assert.equal(node.disk.size, 0)
     node.pass(1_000)
+    // One write takes at most 1,000 debts.
     assert.deepEqual([node.writes, node.disk.size], [1, 1_000])
     node.pass(1_000)
     assert.deepEqual([node.writes, node.disk.size], [2, 1_500])
@@ -228,6 +238,7 @@ describe('the share of a node', () => {
     assert.equal(node.event(GET, undefined, 60_000), 'ok')
     assert.equal(node.event(GET), 'BUSY')
     assert.equal(node.count.shareMicros, 60_000)
+    // The price of RAN and of the few bytes of its state, rounded up.
     assert.equal(node.count.handlerMicros, 8_026)
   })
 

@@ -1,4 +1,7 @@
 // Tests what handlers are charged, and which events the core refuses when a budget is used up.
+//
+// The budgets of objects and owners are per minute. The node's share is a bucket that holds one
+// second's allowance: 20 ms with `handlerPercent: 2`.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Caller, encodeValue, type Usage } from '@halley/model'
@@ -32,6 +35,9 @@ function failed(code: string, usage: Partial<Usage> = {}): Outcome {
 const BYTES = new Uint8Array(1_000)
 
 describe('the price of an invocation', () => {
+  // The prices are [µs, bytes], from the rates in price.ts: 25 µs for any invocation, 8 for 1,000
+  // instructions, 4 for 1,000 steps, 20 for 1,000 bytes, 300 for 1,000 bytes of new source, and 500
+  // for a tick.
   for (const [what, invocation, outcome, price] of [
     ['that does nothing', {}, ran(), [25, 0]],
     ['with instructions and steps', {}, ran({ instructions: 1_000, steps: 1_000 }), [37, 0]],
@@ -142,6 +148,7 @@ describe('the budgets of objects', () => {
     assert.equal(played.event(GET, ACTIVE, DEAR), 'BUDGET_EXCEEDED')
     assert.ok(!played.effects.some(({ type }) => type === 'sandbox.invoke' || type === 'commit'))
     const { message, details } = played.failure
+    // Two gets have overdrawn the budget by just over 4 ms, and it gains 1 ms in 5 s.
     assert.match(message, /used their CPU, 12 ms a minute; try again in 21 s/)
     const { retryAfterMs } = details as { retryAfterMs: number }
     played.now += retryAfterMs - 1
@@ -256,6 +263,7 @@ describe('the budgets of objects', () => {
     played.event({ op: 'inspect', key: 'k' }, ACTIVE)
     const [, answer] = played.effects
     assert.ok(answer?.type === 'respond' && answer.response.ok && answer.response.op === 'inspect')
+    // The get has cost 8,046 µs. The overdraft of 2,046 µs is paid off at 100 µs a second.
     assert.deepEqual(answer.response.spent, {
       cpuMicros: { spent: 9_000, allowed: 6_000, penalty: 1, waitMs: 20_461 },
       bytes: { spent: 1_000, allowed: 10_000_000, penalty: 1, waitMs: 0 },
@@ -321,6 +329,8 @@ describe('the share of a node', () => {
 
   it('reckons with what runs already: each as dear as the dearest of late', () => {
     const played = new Played({ handlerPercent: 6 })
+    // The first get leaves 52 ms of 60, and gets may not use the last 6. Each running handler is
+    // expected to take 8 ms, so six of them exceed the rest.
     const gets = ['k', 'l', 'm', 'n', 'o', 'p', 'q'].map((key) => ({ op: 'get', key }) as const)
     played.event(gets[0] as TurnRequest, ACTIVE, DEAR)
     assert.deepEqual(

@@ -1,4 +1,6 @@
-// Puts and deletes that are carried out only on an object that is as the client expects it.
+// Tests conditional puts and deletes: `if absent`, `if there`, and `if a1`, which needs the object
+// to be as the context a1 describes it. ../support/rows.ts and ../support/scenario.ts explain the
+// notation. "Leave" is the permission to write.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { ClientResponse, Conditions } from '@halley/model'

@@ -1,5 +1,7 @@
 // Tests deletes of different kinds of objects. Each version that the delete covers may refuse in
 // its onDelete. Then one tombstone supersedes them.
+// ../support/rows.ts and ../support/scenario.ts explain the notation. "Leave" is the permission to
+// write.
 import { describe, it } from 'node:test'
 import { rows } from '../support/rows.ts'
 import { scenario } from '../support/scenario.ts'

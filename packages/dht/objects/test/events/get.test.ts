@@ -1,4 +1,6 @@
 // Tests gets of different kinds of objects. Each live version answers for itself.
+// ../support/rows.ts and ../support/scenario.ts explain the notation. "Leave" is the permission to
+// write.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { decodeMessage, encodeMessage, NO_USAGE, RECORD_BYTES, SIBLINGS } from '@halley/model'
@@ -222,6 +224,7 @@ describe('get: the reply', () => {
 })
 
 describe('get: where there are too many versions', () => {
+  /** A record with `count` concurrent versions: `first`, and the plain values v2, v3, … */
   const many = (count: number, first: string): string =>
     `{a${count}} a1=${first} ${Array.from({ length: count - 1 }, (_, at) => `a${at + 2}=v${at + 2}`).join(' ')}`
 
@@ -300,6 +303,7 @@ describe('get: the replies of many versions', () => {
     return { object, step }
   }
 
+  // The largest reply of which 40 fit. Each also counts 128 bytes (REPLY_OVERHEAD in get.ts).
   const max = Math.floor(RECORD_BYTES / 40) - 128
 
   it('leave out those of a rival, if they would fail the get', () => {

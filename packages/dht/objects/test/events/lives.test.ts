@@ -1,5 +1,7 @@
 // Tests the incarnations ("lives") of a key. An incarnation lasts from an object's creation to its
 // deletion. The replica-local state (`local`) of one is hidden from the next.
+// `x#7` is a version of incarnation 7. ../support/rows.ts and ../support/scenario.ts explain the
+// rest of the notation.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {

@@ -1,10 +1,12 @@
-// Which pairs are merged after the versions have exceeded a limit together.
+// Tests the fallback for versions that exceed a limit if onMerge gets them all at once: they are
+// merged two at a time, from the last one backwards.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { clientTimeOf, type Failure, type Sibling } from '@halley/model'
 import { type Merge, mergeAll } from '../../src/events/merge-in-pairs.ts'
 import type { EventFacts, Step } from '../../src/steps/step.ts'
 
+/** A marker for the step that follows the merges. */
 const DONE = { do: 'fail' } as Step
 
 /**
@@ -51,6 +53,7 @@ test('an error runs once, and an endless loop twice', () => {
 
 for (const code of ['INSTRUCTIONS_EXCEEDED', 'MEMORY_EXCEEDED', 'STATE_TOO_LARGE'] as const)
   test(`after ${code}, the other versions continue without the one that has grown`, () => {
+    // At most three versions fit into one. So `cde` stays a sibling, and a and b are merged.
     const runs = runsOf('abcde', (names) => (names.length > 3 ? code : undefined))
     assert.deepEqual(runs, ['abcde', 'de', 'cde', 'bcde', 'ab'])
   })

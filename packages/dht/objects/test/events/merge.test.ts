@@ -1,5 +1,7 @@
 // Tests when onMerge runs. Concurrent versions with the same code are merged before the get or the
 // update that found them continues.
+// ../support/rows.ts and ../support/scenario.ts explain the notation. `does: 'merge'` is the
+// background event, which has no client.
 import { describe, it } from 'node:test'
 import { rows } from '../support/rows.ts'
 import { scenario } from '../support/scenario.ts'

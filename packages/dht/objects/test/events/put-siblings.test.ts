@@ -1,4 +1,5 @@
 // What a put does where there are several versions, and how many it may leave behind.
+// ../support/rows.ts explains the notation of the tables.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
@@ -79,6 +80,7 @@ describe('put over siblings: each decides for itself', () => {
 })
 
 describe('put: the number of siblings is bounded', () => {
+  /** A record with `count` concurrent versions: `{a3} a1=v1 a2=v2 a3=v3`. */
   const siblings = (count: number, first = 'v1'): string =>
     `{a${count}} ${[first, ...Array.from({ length: count - 1 }, (_, at) => `v${at + 2}`)].map((value, at) => `a${at + 1}=${value}`).join(' ')}`
 

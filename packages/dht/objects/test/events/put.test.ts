@@ -1,5 +1,6 @@
 // Tests puts at a free key, at a deleted or expired object, at a plain ("passive") value, and at an
 // object with code.
+// ../support/rows.ts and ../support/scenario.ts explain the notation.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { encodeValue, HANDLER_CHARACTERS, HANDLERS } from '@halley/model'
@@ -263,6 +264,9 @@ describe('put over an active object: the old one decides', () => {
 })
 
 describe('put: how many handlers its code may define', () => {
+  /**
+   * The notation for code with `count` handlers. Each name gets the two characters `on` in front.
+   */
   const code = (count: number, last = 'x'): string =>
     [...Array(count - 1).fill('x'), last].join('.')
   const max = code(HANDLERS, 'y'.repeat(HANDLER_CHARACTERS - 2))
@@ -316,6 +320,7 @@ describe('put: what it may not leave out', () => {
 })
 
 describe('a put at a node that was paused', () => {
+  // Requests count as piled up for 5 s after the pause (BACKLOG_MS), here until 5,100.
   it('needs permission if it was in flight or had piled up', () => {
     scenario(`
       > arrive 1 put y over a1

@@ -1,5 +1,7 @@
 // Tests the gets and puts that a node serves under a restriction, because it is not their
 // coordinator or has not read a quorum (src/events/restricted.ts).
+// In the traces (../support/scenario.ts), `direct` is the restriction `no-side-effects`, and
+// HEDGE_DECLINED leaves the request to the coordinator.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { EMPTY_RECORD } from '@halley/model'

@@ -1,5 +1,7 @@
 // Tests ticks: what an object does when one of its timers is due, and what becomes of the timer. A
 // "round" runs one event through the core.
+// The time is always 1,000, so a timer that is due at 900 and repeats every 300 ms is next due at
+// 1,200.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
@@ -92,6 +94,7 @@ function outcomeOf(invocation: Invocation, handler: Handler): Outcome {
   }
 }
 
+/** A record (dht/model/test/words.ts), with one list of timers for each of its versions. */
 function timed(text: string, ...timers: (readonly Timer[])[]): ObjectRecord {
   const found = record(text)
   return {
@@ -113,6 +116,7 @@ function made({ commit }: Round): Edit {
   return commit?.edits[0] as Edit
 }
 
+/** The timers of the new version, each with its due time: `beat 1200, once 5000`. */
 function dues({ content }: Edit): string {
   return (content?.timers ?? []).map(({ name, due }) => `${name} ${due}`).join(', ')
 }
@@ -144,6 +148,7 @@ describe('a tick of the object', () => {
   })
 
   it('says how many were missed, and continues in step', () => {
+    // The ticks at 150, 450 and 750 are due. One run stands for all three.
     const ran = round(PRIMARY, timed('{a1} a1=x!timer', [timer('beat', 150, 300)]))
     assert.equal(ran.invocations[0]?.timer?.missed, 2)
     assert.equal(dues(made(ran)), 'beat 1050')
@@ -199,6 +204,7 @@ describe('a tick of the object', () => {
       return [ran.invocations.length, dues(made(ran))]
     }
     const tick = timer('tick', 900, 300)
+    // `given` marks the default timer. The results are the number of runs, and the timers left.
     assert.deepEqual(after('// timer setTimer', { ...tick, given: true }), [0, ''])
     assert.deepEqual(after('// timer setTimer', tick), [1, 'tick 1200'])
     assert.deepEqual(after('// timer', { ...tick, given: true }), [1, 'tick 1200'])
@@ -240,6 +246,7 @@ describe('a tick that fails', () => {
       const timers = (edit.content?.timers ?? []).map((timer) => ({ ...timer, due: 900 }))
       there = timed(`{a${at}} a${at}=x!timer`, timers)
     }
+    // The time 1,000, plus a delay that doubles from 5 s up to 300 s.
     assert.deepEqual(tries, [
       'once 6000',
       'once 11000',
@@ -260,6 +267,7 @@ describe('a tick that fails', () => {
   })
 
   it('because it leaves too many timers, changes nothing but the timer', () => {
+    // With `beat` these are 17 timers, and an object may have 16.
     const sets = Array.from(
       { length: 16 },
       (_, at): TimerAction => ({ type: 'set', name: `t${at}`, after: 50, on: 'primary' })

@@ -1,5 +1,6 @@
 // Tests handlers that wait for network calls. The notation of the traces is in
 // ../support/scenario.ts.
+// "Leave" is the permission to write, and a "chain" is a handler that is suspended.
 import { describe, it } from 'node:test'
 import { scenario } from '../support/scenario.ts'
 
@@ -301,6 +302,7 @@ describe('whom a handler may talk to', () => {
     `)
   })
 
+  // The budget gains one operation in 250 ms. It is used up at 100, so the next one comes at 350.
   it('as often as its budget allows, each node that is asked counting; it fills evenly, for each object', () => {
     scenario(
       `

@@ -1,4 +1,5 @@
-// What an operator is shown of an object.
+// Tests what `halley inspect` shows of an object: its versions, and which nodes hold them. The
+// notation of the traces is in ../support/scenario.ts.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { ObjectRecord } from '@halley/model'
@@ -10,6 +11,7 @@ const OBJECT = record('{a2 b1} b1=† a2=secret!get@500/5.3.3')
 
 const NOTHING = { spent: 0, allowed: 1, penalty: 1, waitMs: 0 }
 
+/** Inspects OBJECT, given each node's copy. A node whose copy is undefined has not answered. */
 function inspected(answers: [string, ObjectRecord | undefined][], list = 'ABCDEF', n = 3) {
   const response = inspection(
     {

@@ -1,6 +1,9 @@
 // What one event does to an object, as a table. Each row: the request, the object that the quorum
 // knows, the handlers' answers in the order in which they are asked, and the one commit or response
 // that follows.
+//
+// A row is short for a scenario, in the notation of scenario.ts. Its event is turn 1, at the time
+// 100, so `x@99` has expired.
 import { it } from 'node:test'
 import { scenario } from './scenario.ts'
 
@@ -8,6 +11,7 @@ export interface Row {
   readonly it: string
   /** `put x over a1`, `get payload`, `delete` */
   readonly does: string
+  /** The record that the quorum read returns: `{a1} a1=x`, or `{}` for none. */
   readonly meets: string
   /** `put x → keep x`: what a handler is asked, and what it decides. */
   readonly asks?: readonly string[]

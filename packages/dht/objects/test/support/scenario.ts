@@ -12,10 +12,22 @@
 //   > committed 1 {a2} a2=y as a2
 //     respond 1 ok {a2} wrote a2
 //
+// The number after each verb is the turn, that is, the event. Records such as `{a1} a1=x!update`
+// are in the notation of dht/model/test/words.ts, and `as 3.2.2` is the quorum N.R.W. The clock
+// starts at 100. Further lines:
+//
+//     refresh 2                         asks for this node's own copy; `refreshed` answers
+//   > unread 1 CODE                     the read has failed; for a commit, it is `uncommitted`
+//   > granted 3                         the turn's next `permit` is answered at once
+//     commit 1 [] … local=7             writes only the replica's own state; `none` deletes it
+//     ended 1                           an event without a client is over; `ended 1 not`: not done
+//   > size?                             prints how many turns are open
+//
 // A handler that waits: `finished 1 calls lookup get@B,C get:l put:l=x signed` asks for these
 // operations, in this order (calls #1, #2, …; of the key k unless one is named), and `signed` is
 // the code that may address others. `called 1 #2 x` and `called 1 #2 fails CODE` are their answers,
-// `at 2100` and `tick` let time pass, `resumed` says that the process was paused.
+// `at 2100` and `tick` let time pass, `resumed` says that the process was paused. The effect
+// `resume 1 #1=x #2!CODE` gives the handler its answers, and `drop 1` discards the handler.
 //
 // A life's name follows a #: `x#7` is of the life 7, `x` of the life 0, `x#new` of one that this
 // scenario begins. So does that of the life under which a replica's own state is kept: `local=1#7`,

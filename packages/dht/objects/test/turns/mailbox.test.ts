@@ -1,5 +1,9 @@
 // Tests the lock of each object (its gate): which turn holds it, which ones wait, how many may
 // wait, and how waiting turns learn that the object has changed.
+//
+// `arrive` admits a turn, up to the limit that the constructor gets. `enter` returns whether the
+// turn has the lock now. `end` is told whether the turn has changed the object, and returns the
+// turn that gets the lock next.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import * as fc from 'fast-check'

@@ -41,8 +41,11 @@ it('each turn is answered exactly once, whatever comes back in whatever order', 
 })
 
 interface Move {
+  /** An index into REQUESTS. Beyond its end, the move answers an open effect instead. */
   readonly arrive: number
+  /** Chooses that effect. */
   readonly pick: number
+  /** Chooses the answer (see `answerTo`). */
   readonly how: number
 }
 

@@ -1,4 +1,7 @@
 // Events that queue up behind a commit share the next one.
+//
+// The notation of the traces is in ../support/scenario.ts. In a commit, `with 3` names the other
+// turn whose change it includes, and `from a3` is the dot that its first new version must get.
 import { describe, it } from 'node:test'
 import { scenario } from '../support/scenario.ts'
 
