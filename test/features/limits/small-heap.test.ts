@@ -10,6 +10,7 @@ import { freePort, LAUNCHER, Programs } from '../../support/program.ts'
 
 const listOf = (item: string, count: number): string => `[${`${item},`.repeat(count - 1)}${item}]`
 
+/** Starts a command in a process whose heap is limited to 200 MB. */
 function halley(t: TestContext, cwd: string, ...args: string[]) {
   const programs = new Programs()
   t.after(() => programs.stop('SIGKILL'))
@@ -115,6 +116,7 @@ test('a node counts index entries, and holds presences, with thousands of parts 
     '--node',
     http
   ]
+  // Eight instances, with an entry for each of their 50 tags.
   assert.match((await halley(t, folder, ...count).result()).out, /^400\b/)
 
   const socket = new WebSocket(`${http.replace('http', 'ws')}/v1/socket`)

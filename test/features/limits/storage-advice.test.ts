@@ -19,6 +19,7 @@ async function start(t: TestContext, limit: string) {
   return node
 }
 
+/** Writes ever smaller values, each size until it is refused, so that no room is left. */
 async function fill(write: (bytes: number, at: number) => Promise<unknown>): Promise<void> {
   let at = 0
   for (const bytes of [20_000, 2_000, 100, 1])

@@ -55,6 +55,7 @@ for (const [kind, members] of [
       const set = (id: string, text: string, options: object) =>
         node.classes.call('note', id, 'set', [text], options)
       const stored = await fill((count) => set(`note-${count}`, TEXT, visitor))
+      // Four fifths of 500,000 bytes hold at most 20 texts of 20,000.
       assert.ok(stored >= 17 && stored <= 20, `${stored}`)
       assert.equal(node.status().counters.visitorsFull, 1)
       await set('note-0', '', visitor)

@@ -3,6 +3,10 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
 
+/**
+ * At each tick, asks all its nodes, and records the number of answers. In 62 minutes, it ticks six
+ * times.
+ */
 const CENSUS = `export default {
   asked: [], failed: 0,
   onGet({ object }) { return object === comet.getASOKey() ? 'here' : [this.asked, this.failed] },

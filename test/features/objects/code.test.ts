@@ -1,4 +1,5 @@
-// Whose code runs, and who may read it: pins and sources.
+// Tests pins, with which a request demands code with a certain hash. Also the log of handlers, and
+// who may read an object's source.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { describe, it } from 'node:test'
@@ -10,6 +11,7 @@ const OPEN =
   "export default { source: 'public', onUpdate(incoming) { this.source = incoming.source; return this } }"
 const hashOf = (code: string) => createHash('sha256').update(code).digest('hex')
 
+/** Runs `story` in a new test network of four nodes. */
 async function within(
   story: (
     nodes: readonly TestNode[],

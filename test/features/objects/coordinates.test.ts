@@ -9,6 +9,7 @@ type Coordinate = Parameters<typeof distance>[0]
 
 const WHERE =
   'export default { onGet({ coordinates }) { return [coordinates ?? null, comet.coordinates() ?? null] } }'
+/** Each node's position on a plane, in milliseconds: two groups of three that are far apart. */
 const CITIES: Readonly<Record<string, readonly [number, number]>> = {
   n0: [0, 0],
   n1: [4, 0],

@@ -17,8 +17,10 @@ const [asAnn, asBen] = [{ ownerKey: ann.privateKey }, { ownerKey: ben.privateKey
 const [REFUSED, NOT_OWNER] = [{ code: 'REFUSED' }, { code: 'NOT_OWNER' }]
 
 const SECRET = 'the plan'
+/** An object whose state has a secret that no get shows. */
 const safe = (members = '') =>
   `export default { secret: '${SECRET}', onGet: () => null, ${members} }`
+/** Code that would leak the secret if it were ever run as an upgrade. */
 const SPY =
   'export default { onUpgrade(previous) { comet.log(previous.secret); throw previous.secret } }'
 const FIX = 'export default { isFixed: true }'

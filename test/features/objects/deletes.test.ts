@@ -6,6 +6,7 @@ import { createOperatorKey, Operators, signCode } from '@halley/local-client'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { createCluster } from '../../support/memory-cluster.ts'
 
+/** Permits its deletion if the payload is the right password. */
 const GUARDED = `export default {
   hash: '',
   onDelete ({ payload, object }) {
@@ -14,6 +15,10 @@ const GUARDED = `export default {
   }
 }`
 
+/**
+ * Tries to delete the key `of` with the payload `with`. Answers with the result or the error's
+ * code.
+ */
 const BROOM = `export default {
   async onGet ({ payload }) {
     try { return await comet.delete(payload.of, payload.with) } catch ({ code }) { return code }

@@ -8,6 +8,7 @@ import { createTestNetwork, type TestNode } from '../../../packages/measuring/te
 
 type Nodes = [TestNode, TestNode, TestNode]
 
+/** Its timer throws the text "secret", in line 4 of this code, until an update empties the text. */
 const failing = (more = '') => `export default {
   text: 'secret',
   onPut() { comet.setTimer('end', { after: '1s' }) },
@@ -143,6 +144,7 @@ test('each timer has its own failure, and of cleared ones the latest are kept', 
     await node.put('k', { update: true, value: { names: [...names], isFixed: true } })
     await network.advance('2m')
   }
+  // Of 21 failures, 16 are kept. They must include those of the timers that are still set.
   const kept = await failed()
   assert.deepEqual(
     [kept.length, [...'bnopqrstuvw'].filter((name) => !kept.includes(name))],

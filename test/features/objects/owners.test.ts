@@ -266,6 +266,10 @@ describe('after a partition', () => {
     return (found.siblings ?? [found]).map(({ value }) => value)
   }
 
+  /**
+   * Ann owns the object `k`. `left` and `right` are on the two sides of a partition, and can both
+   * write.
+   */
   async function split(code: string, open = true) {
     const network = await createTestNetwork({ open, nodes: 4, n: 4, r: 1, w: 2 })
     const [left, , right] = network.nodes as Nodes

@@ -29,6 +29,7 @@ async function three(t: TestContext, tuning = {}): Promise<Cluster> {
   return nodes
 }
 
+/** The hashes of the sources that a node stores. */
 function sourcesIn(storage: Storage): string[] {
   const names = [...storage.scan('meta')].map(({ key }) => Buffer.from(key).toString())
   return names.filter((name) => name.startsWith('code ')).map((name) => name.slice('code '.length))
@@ -108,6 +109,7 @@ test('a replica that lacks the code fetches it, and has it after a crash if it h
   const types = frames.flatMap(({ calls }) =>
     calls.map((call) => decodeMessage(call.arguments[1]).type)
   )
+  // One fetch for each of the two replicas. The coordinator had the code already, from `alone`.
   assert.equal(types.filter((type) => type === 'source').length, 2)
   for (const at of ALL) restart(at)
   for (const at of ALL) assert.equal(codeOnDisk(member(at).storage, key), LARGE)

@@ -7,6 +7,7 @@ import { sha256 } from '@halley/model'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { createCluster } from '../../support/memory-cluster.ts'
 
+/** Puts `value` under the key `put`, or gets the key `of` with the payload `with`. */
 const INDEX = `export default {
   async onGet ({ payload }) {
     if (payload?.put) return comet.put(payload.put, payload.value)

@@ -1,5 +1,6 @@
-// What a deploy, a share or a put does not mention stays, and no timer runs that nobody has asked
-// for.
+// Tests that a change keeps what it does not mention: a deploy the other fields of the state, a put
+// the other numbers of the quorum, and `share` the other rules of an owned key. Also when a deploy
+// adds or removes the periodic tick.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createUser, ownedKeys } from '@halley/client'

@@ -3,6 +3,9 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
 
+/**
+ * Answers with all its nodes, and with the errors of a get to those that are marked unreachable.
+ */
 const PROBE = `export default {
   async onGet({ object }) {
     if (object) return 'here'

@@ -1,5 +1,6 @@
-// The groups of ordered objects among real nodes: their founding, their members, and their
-// recovery.
+// Tests the Raft groups that hold ordered objects, among real nodes: how they are first created
+// ("founded"), how members leave, and how a lost majority is recovered. `nodes.draw` takes the next
+// number from a shared counter, so its result shows whether a write was lost or repeated.
 import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'

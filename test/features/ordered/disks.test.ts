@@ -1,5 +1,5 @@
 // Ordered objects on data folders that are wiped, restored, copied or damaged. A node that may have
-// forgotten something must not vote.
+// forgotten something must not vote, so it gives up its "seats": its memberships in Raft groups.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

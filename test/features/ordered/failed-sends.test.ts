@@ -11,6 +11,10 @@ import {
 } from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
 
+/**
+ * `pay` sends webhooks, and `tell` a message. A closed order refuses messages, and fails on
+ * answers.
+ */
 const ORDER = await classCode(`import { comet, Refusal } from 'halley-dht/object'
   export default class Order {
     static senders = { note: ['order'] }
@@ -25,6 +29,10 @@ const ORDER = await classCode(`import { comet, Refusal } from 'halley-dht/object
     state() { return this }
   }`)
 
+/**
+ * Starts a network whose webhook destination, the `shop`, answers with `shop.status`: at first 401,
+ * which is a final failure. `heard` lists an instance's answers, and `kept` the failed sends.
+ */
 async function start(nodes = 3) {
   const shop = { status: 401, requests: [] as TestWebhook[] }
   const receive = (request: TestWebhook) => {
@@ -68,6 +76,7 @@ async function start(nodes = 3) {
   }
 }
 
+/** The result of a resend of exactly one send. */
 const ONE = { resent: 1, needForce: 0, skipped: 0 }
 
 test('a failed webhook outlasts crashes, is resent with its key, and its sender hears of one failure and of the success', async () => {

@@ -32,6 +32,7 @@ test('a node that is no member sees that a group has lost all members, and that 
 
 test('groups in good order are not surveyed, so that they can rest', () => {
   const monitor = new GroupsMonitor()
+  /** How many surveys begin in ten minutes of checks, one every two seconds. */
   const surveys = (from: number, up: boolean): number =>
     Array.from({ length: 300 }, (_, at) =>
       monitor.begins({ peers: [{ id: 'b', up, connected: up }] }, true, from + 2_000 * at)
@@ -106,6 +107,7 @@ test('each call that fails counts once, also if it fails before it finds its cla
     await assert.rejects(node.classes.call('counter', 'one', 'add'))
   assert.deepEqual(
     counts(),
+    // The call of the missing class, and the six without a majority.
     before.map((count) => count + 7)
   )
 })

@@ -1,4 +1,6 @@
-// Exports and imports of objects whose messages and webhooks are in flight.
+// Tests exports and imports of objects whose messages and webhooks are in flight. Accounts keep
+// sending each other money, so the total shows whether a message was lost or repeated. An export
+// reads all objects as of one moment, its "cut".
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ExportedObject, ExportedSend } from 'halley'
@@ -51,6 +53,7 @@ interface Books {
   readonly reported?: unknown
 }
 
+/** An empty network whose webhook destination answers with this status. */
 async function bank(status: number) {
   const requests: unknown[] = []
   const receive = (request: unknown) => {
@@ -70,6 +73,7 @@ async function bank(status: number) {
   }
 }
 
+/** A network whose accounts pay each other every second. One webhook keeps being retried. */
 async function busyBank() {
   const world = await bank(503)
   await world.node.classes.deploy('account', { code: ACCOUNT })
@@ -82,6 +86,7 @@ async function busyBank() {
   return world
 }
 
+/** Exports all objects and sends, and runs `between` between two pages. */
 async function exported(node: TestNode, between: (page: number) => Promise<unknown>) {
   const [objects, sends]: [ExportedObject[], ExportedSend[]] = [[], []]
   for (
@@ -96,6 +101,10 @@ async function exported(node: TestNode, between: (page: number) => Promise<unkno
   }
 }
 
+/**
+ * Imports an export, stops the payments, and checks that all money is there, and that each transfer
+ * has its row. Returns the accounts' books.
+ */
 async function imported(
   network: TestNetwork,
   { objects, sends }: Awaited<ReturnType<typeof exported>>

@@ -1,4 +1,6 @@
-// Messages and webhooks in simulated networks, with real handlers.
+// Tests the outbox, through which an ordered object sends messages to other objects and webhooks to
+// the outside: order, retries, answers, limits and cancelling. In simulated networks, with real
+// handlers.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Answer } from '@halley/aso'
@@ -70,7 +72,10 @@ async function start(options: TestNetworkOptions = {}, code = PEER) {
   }
 }
 
-/** A destination that keeps its requests. */
+/**
+ * A webhook destination that keeps its requests.
+ * @param receive returns the response. Its argument counts all requests to this destination, from 1
+ */
 function shop(receive: (attempt: number) => ReturnType<TestDestination['receive']> = () => {}) {
   const requests: TestWebhook[] = []
   const destination: TestDestination = {
@@ -341,6 +346,8 @@ test('a webhook is repeated with one id and growing pauses, also by a new leader
   await world.call('a', 'hook', 'shop', { path: 'charges', body: { cents: 5 }, context: 'order 7' })
   await network.until(() => requests.length === 5)
   const pauses = times.slice(1).map((time, at) => Math.round(time - (times[at] as number)) / 1_000)
+  // The backoff doubles from a second. The third attempt first hangs for its timeout of 15 s, and
+  // the fourth is told to wait a minute.
   for (const [at, least] of [1, 2, 15 + 4, 60].entries())
     assert.ok(pauses[at]! >= least && pauses[at]! < 1.25 * least, `${pauses}`)
   await network.advance('1s')
@@ -405,6 +412,7 @@ test('a refusal, a redirect, a huge answer and the last attempt each end a webho
       [500, undefined, 'WEBHOOK_FAILED']
     ]
   )
+  // One attempt each for the first three, and three for the one that gets a 500.
   assert.equal(requests.length, 6)
   assert.partialDeepStrictEqual((await world.stateOf('a')).answers[2], { missingBody: 'too-large' })
   assert.equal((await world.outboxOf('a'))?.failed.length, 3)
@@ -463,6 +471,7 @@ test('each destination has its own time-out', async () => {
   await using world = await start({ webhooks, nodes: 1, n: 1 })
   for (const to of ['shop', 'bank']) await world.call('a', 'hook', to)
   await world.network.advance('45s')
+  // With the default timeout of 15 s, the third attempt has begun by now.
   assert.deepEqual([usual.requests.length, patient.requests.length], [3, 1])
   await world.network.advance('20s')
   assert.equal(patient.requests.length, 2)

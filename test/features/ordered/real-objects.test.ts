@@ -1,5 +1,6 @@
-// What objects can do, in the ordered key space of one cluster of four real nodes. One of them is
-// no member of a given group.
+// Tests what ordered objects can do: conditions, idempotency, watches, timers, deploys, listings
+// and exports. The tests share one cluster of four real nodes. A group has three members, so one
+// node is always outside it.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { orderedKey } from '@halley/model'

@@ -1,5 +1,7 @@
-// "Not found" is true, and a taken key is never free, however nodes stop and return. Nodes that
-// have handed over, or were replaced one after the other, leave no doubt.
+// Tests that a node says "not found" only if that is true, and never grants a taken key as free,
+// however nodes stop and return. While all homes of a key are missing, a request for it fails
+// instead. Nodes that have handed their data over, or were replaced one after the other, leave no
+// such doubt.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
@@ -9,8 +11,10 @@ import {
 } from '../../../packages/measuring/testing/src/index.ts'
 
 const keysOf = (name: string): string[] => Array.from({ length: 30 }, (_, at) => `${name} ${at}`)
+// `stored` writes KEYS, each with its own name as the value. FREE are not written.
 const KEYS = keysOf('key')
 const FREE = keysOf('free')
+/** The error of a request whose node cannot know whether the key exists. */
 const UNKNOWN = 'READ_QUORUM_UNMET'
 
 /** The different results of getting the keys. */

@@ -1,5 +1,6 @@
-// Expired values free their room within the hour, and homes purge old tombstones without anybody
-// noticing.
+// Expired values free their room within the hour: they "shrink" to tombstones. Homes later purge
+// old tombstones without anybody noticing. A value must not shrink while a node that is out of
+// reach may have renewed it, or because a clock is wrong.
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { createOperatorKey } from 'halley'

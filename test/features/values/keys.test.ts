@@ -8,6 +8,7 @@ import { listKeys } from '../../../packages/interfaces/library/src/api/keys.ts'
 import type { KeysOptions } from '../../../packages/interfaces/library/src/api/keys-options.ts'
 import { store } from '../../../packages/node/node/src/driver/disk/disk.ts'
 
+/** Stores a record that is written in the notation of packages/dht/model/test/words.ts. */
 async function put(storage: MemoryStorage, key: Key, text = '{a1} a1=x'): Promise<void> {
   const copy = record(text)
   const index = {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
 
+/** A lock: the first payload becomes the holder, until a get brings the payload `free`. */
 const GATE = `export default {
   holder: null,
   onGet({ payload }) {

@@ -31,7 +31,7 @@ function same(a: unknown, b: Uint8Array): boolean {
   return a instanceof Uint8Array && Buffer.compare(a, b) === 0
 }
 
-/** What a handler cannot have is refused with both figures. */
+/** Checks for VALUE_TOO_LARGE, with a message that names the value's size and the limit. */
 function tooLarge(used: number, allowed = VALUE_BYTES): (error: unknown) => boolean {
   return (error) => {
     const { code, message } = error as HalleyError
