@@ -240,6 +240,69 @@ test('undo returns to a partial rollout, brings back a removed class, and takes 
   )
 })
 
+test('the undo of an import takes back exactly the keys that the import has written', async (t) => {
+  const { folder, node, attempt, halley, deploy, call, ids } = await project(t)
+  const file = join(folder, 'lines.jsonl')
+  const importLines = (lines: object[], ...flags: string[]) => {
+    writeFileSync(file, lines.map((line) => JSON.stringify(line)).join('\n'))
+    return halley('import', file, ...flags)
+  }
+  const undo = async (...words: string[]) => {
+    const { code, err } = await attempt('undo', '--yes', ...words)
+    assert.deepEqual({ code, err }, { code: 0, err: '' })
+  }
+  const valuesOf = (...keys: string[]) =>
+    Promise.all(keys.map(async (key) => (await node.get(key)).value ?? 'absent'))
+
+  await t.test('also one that has been deleted or has expired since', async () => {
+    for (const key of ['deleted', 'expired']) await node.set(key, 'old')
+    await importLines(['deleted', 'expired', 'added'].map((key) => ({ key, value: 'new' })))
+    await node.delete('deleted')
+    await node.set('expired', 'brief', { ttl: 1 })
+    await until(async () => !(await node.get('expired')).found)
+    await undo()
+    assert.deepEqual(await valuesOf('deleted', 'expired', 'added'), ['old', 'old', 'absent'])
+    await undo(readdirSync(join(folder, 'saves')).find((name) => name.endsWith('undo'))!)
+    assert.deepEqual(await valuesOf('deleted', 'expired', 'added'), ['absent', 'absent', 'new'])
+  })
+
+  await t.test('but none whose line had expired', async () => {
+    const stale = { value: 'stale', expiresAt: 1 }
+    await importLines([
+      { key: 'short', ...stale },
+      { key: 'twice', value: 'new' },
+      { key: 'twice', ...stale }
+    ])
+    await node.set('short', 'fresh')
+    await undo()
+    assert.deepEqual(await valuesOf('short', 'twice'), ['fresh', 'absent'])
+  })
+
+  await t.test('and with --if-absent, only those that it has added', async () => {
+    await importLines([{ key: 'there', value: 'first' }])
+    await importLines(
+      ['there', 'missing'].map((key) => ({ key, value: 'second' })),
+      '--if-absent'
+    )
+    await node.set('there', 'later')
+    await undo()
+    assert.deepEqual(await valuesOf('there', 'missing'), ['later', 'absent'])
+  })
+
+  await t.test('as also after a restore of instances with --if-absent', async () => {
+    await deploy({ wallet: note(1) })
+    for (const id of ['ann', 'ben']) await call(`wallet/${id}`, 'set', 'saved')
+    await halley('export', file)
+    await node.ordered.delete('wallet/ben')
+    await halley('restore', file, '--if-absent')
+    assert.deepEqual(await ids(), ['ann', 'ben'])
+    await call('wallet/ann', 'set', 'later')
+    await undo()
+    assert.deepEqual(await ids(), ['ann'])
+    assert.deepEqual(await call('wallet/ann', 'read'), [1, 'later'])
+  })
+})
+
 test('restore does not run the onUpgrade again that has spoilt the instances', async (t) => {
   const { folder, attempt, halley, deploy, swept, call, ids } = await project(t)
   const [backup, file] = [join(folder, 'backup'), join(folder, 'all.jsonl')]

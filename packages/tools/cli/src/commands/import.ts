@@ -12,6 +12,7 @@ import {
   markedKeyOf,
   noticingMistakes,
   notingCancelled,
+  notingWritten,
   prepareInstances,
   Review,
   readExport,
@@ -20,6 +21,7 @@ import {
   type Selection,
   type StoreOptions,
   saveFirst,
+  scopeToSave,
   storeObjects,
   upgradingAgain,
   withSaveOptions,
@@ -61,12 +63,13 @@ export function addImport(program: Command, terminal: Terminal): void {
               `the present onUpgrade of ${name} runs on the imported instances; "halley restore" brings back their code, too`
             )
         // The objects that the import replaces are saved first, for `halley undo`. A resumed import
-        // has its save already, and --if-absent replaces nothing.
-        const isSaved = options.after === undefined && !options.ifAbsent
+        // has its save already, except with --if-absent, where that lists only the keys added so
+        // far.
+        const isSaved = options.after === undefined || options.ifAbsent
         const scope = { classes: [], keys: contents?.keys ?? ('unknown' as const) }
         let save: Save | undefined
         const saveNow = async () => {
-          save = await saveFirst('import', scope, options, terminal)
+          save = await saveFirst('import', scopeToSave(scope, options), options, terminal)
         }
         if (isSaved) await saveNow()
         const review = new Review({ ...options, keys }, terminal, save !== undefined)
@@ -78,9 +81,13 @@ export function addImport(program: Command, terminal: Terminal): void {
           hasTimers: contents?.hasTimers ?? true,
           beforeRepeat: options.ifAbsent ? undefined : saveNow
         }
-        const noted = contents ? lines : noting(review.checkingPipe(lines), () => save)
+        const noted = contents
+          ? lines
+          : noting(review.checkingPipe(lines), () => (options.ifAbsent ? undefined : save))
         await notingCancelled(save, options, terminal, () =>
-          storeObjects(noted, { ...options, keys }, terminal, resumption)
+          notingWritten(save, options, (onOutcome) =>
+            storeObjects(noted, { ...options, keys, onOutcome }, terminal, resumption)
+          )
         )
         await review.finish()
       }

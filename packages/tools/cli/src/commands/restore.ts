@@ -22,6 +22,7 @@ import {
   type Line,
   noticingMistakes,
   notingCancelled,
+  notingWritten,
   prepareInstances,
   type Read,
   Review,
@@ -30,6 +31,7 @@ import {
   type Selection,
   type StoreOptions,
   saveFirst,
+  scopeToSave,
   showCode,
   storeObjects,
   targetsOf,
@@ -135,10 +137,10 @@ async function restore(
   const warn = (text: string) => terminal.err(`halley: ${text}`)
   const addClasses = await prepareInstances(readIntact, selection, contents, retries, warn)
   // The objects that the restore replaces are saved first, for `halley undo`. A resumed restore has
-  // its save already, and --if-absent replaces nothing.
+  // its save already, except with --if-absent, where that lists only the keys added so far.
   const scope = { classes: [], code: upgrading, keys: contents.keys }
-  const save = () => saveFirst('restore', scope, options, terminal)
-  const saved = options.after === undefined && !options.ifAbsent ? await save() : undefined
+  const save = () => saveFirst('restore', scopeToSave(scope, options), options, terminal)
+  const saved = options.after === undefined || options.ifAbsent ? await save() : undefined
   const review = new Review(options, terminal, saved !== undefined)
   await review.checkFile(readIntact, contents)
   await addClasses()
@@ -151,7 +153,9 @@ async function restore(
   }
   const restored = renumbered(noticingMistakes(read(selection), retries, warn), await classes())
   await notingCancelled(saved, options, terminal, () =>
-    storeObjects(restored, options, terminal, resumption)
+    notingWritten(saved, options, (onOutcome) =>
+      storeObjects(restored, { ...options, onOutcome }, terminal, resumption)
+    )
   )
   await review.finish()
 }

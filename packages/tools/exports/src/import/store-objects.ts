@@ -69,8 +69,8 @@ export interface StoreOptions extends ObjectOptions {
    * (../undo/hold.ts).
    */
   readonly whileHeld?: boolean
-  /** Is told of each object that a condition has left as it was. */
-  readonly onKept?: (object: object) => void
+  /** Is told what has become of each object. */
+  readonly onOutcome?: ((object: object, outcome: Outcome) => void) | undefined
 }
 
 /** Adds the options of `storeObjects`. */
@@ -93,6 +93,8 @@ interface StoreCounts {
   kept: number
   expired: number
 }
+
+export type Outcome = keyof StoreCounts
 
 /** Stores the objects, and prints how many. @throws CliError */
 export async function storeObjects(
@@ -183,7 +185,7 @@ class Upload {
   readonly #retries: Retries
   readonly #path: string
   readonly #batches: Batches
-  readonly #onKept: StoreOptions['onKept']
+  readonly #onOutcome: StoreOptions['onOutcome']
   readonly #inFlight = new Map<string, Promise<void>>()
   /**
    * For each object that is in flight or has failed, in the order of the input: the key before it,
@@ -200,7 +202,7 @@ class Upload {
     this.#retries = new Retries(options, terminal)
     this.#path = `/v1/import${options.ifAbsent ? '?ifNoneMatch=*' : options.whileHeld ? '?whileHeld=true' : ''}`
     this.#batches = new Batches(options, this.#path)
-    this.#onKept = options.onKept
+    this.#onOutcome = options.onOutcome
     this.#last = options.after
   }
 
@@ -251,8 +253,10 @@ class Upload {
     this.#bytes += bytes
     try {
       const outcome = await this.#send(json)
-      if (!isRowsPart(object.object)) this.done[outcome]++
-      if (outcome === 'kept') this.#onKept?.(object.object)
+      if (!isRowsPart(object.object)) {
+        this.done[outcome]++
+        this.#onOutcome?.(object.object, outcome)
+      }
       this.hasKeptOrdered ||= outcome === 'kept' && 'ordered' in object.object
       this.#unfinished.delete(object)
     } catch (error) {
@@ -263,7 +267,7 @@ class Upload {
   }
 
   // An import runs no handler and replaces what is there, so it is idempotent.
-  async #send(json: Buffer): Promise<keyof StoreCounts> {
+  async #send(json: Buffer): Promise<Outcome> {
     const batched = await this.#batches.send(json)
     if (batched !== undefined) this.#retries.answered()
     if (batched?.error?.code === 'PRECONDITION_FAILED') return 'kept'

@@ -9,7 +9,13 @@
 import { hasCode, objectPath, Retries, type Terminal, unless, withQuery } from '@halley/cli-kit'
 import { wallMs } from '@halley/clock'
 import { bareKey, isOrdered, isOwned } from '@halley/model'
-import { isRowsPart, type StoreOptions, storeObjects } from '../import/store-objects.ts'
+import type { Inspection } from 'halley'
+import {
+  isRowsPart,
+  type Outcome,
+  type StoreOptions,
+  storeObjects
+} from '../import/store-objects.ts'
 import { type Contents, deployedClasses, type Line, markedKeyOf, renumbered } from './classes.ts'
 import type { Plan } from './plan.ts'
 import { instancesOf, isInstanceOf } from './scope.ts'
@@ -19,6 +25,8 @@ import { instancesOf, isInstanceOf } from './scope.ts'
  * context, `*` for any, or null for an object that is absent.
  */
 type Contexts = ReadonlyMap<string, string | null>
+
+type Versions = Inspection['versions']
 
 /** Objects that are inspected or deleted at the same time. */
 const CONCURRENCY = 64
@@ -41,12 +49,17 @@ export async function contextsOf({ keys, present }: Plan, retries: Retries): Pro
     })
     // A damaged object is replaced without a condition, which may be its repair.
     if (reply === 'STORAGE_FAILED') return
-    const exists = typeof reply === 'object' && (reply.body.versions as unknown[]).length > 0
+    const exists = typeof reply === 'object' && (reply.body.versions as Versions).some(isLive)
     if (!present.some((view) => isInstanceOf(view, key)))
       contexts.set(key, exists ? (reply.context as string) : null)
     else if (exists) contexts.set(key, '*')
   })
   return contexts
+}
+
+/** An inspection also lists deleted and expired versions, for which no context matches. */
+function isLive({ kind, expiresAt = Number.POSITIVE_INFINITY }: Versions[number]): boolean {
+  return kind !== 'tombstone' && expiresAt > wallMs()
 }
 
 /**
@@ -85,11 +98,13 @@ export async function replaceObjects(
         ? { ...line, object: { ...line.object, ifMatch: conditionOf(markedKeyOf(line.object)) } }
         : line
   }
-  const onKept = (object: object) => kept.add(markedKeyOf(object))
+  const onOutcome = (object: object, outcome: Outcome): void => {
+    if (outcome === 'kept') kept.add(markedKeyOf(object))
+  }
   const silent = { ...terminal, out() {} }
   await storeObjects(
     conditional(),
-    { ...options, keys: [], isPartial: true, whileHeld: true, onKept },
+    { ...options, keys: [], isPartial: true, whileHeld: true, onOutcome },
     silent
   )
   return kept

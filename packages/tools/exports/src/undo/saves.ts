@@ -6,6 +6,8 @@
 //                                                   and the code of their classes
 //                                   keys.jsonl      for an import: the keys that it writes. Those
 //                                                   that the export lacks were absent
+//                                   skipped.json    those of them that it has not written after
+//                                                   all (written-keys.ts)
 //                                   spared.json     the keys of the instances that an undo has left
 //                                                   alone (scope.ts)
 //                                   cancelled.json  the ids of the messages that an import has
@@ -94,7 +96,7 @@ export interface About {
 }
 
 /** The lists that are added to a finished save. */
-type List = 'spared' | 'cancelled'
+type List = 'spared' | 'cancelled' | 'skipped'
 
 /** Saves that are kept for each cluster. */
 const KEPT = 10
@@ -151,7 +153,7 @@ export class Save {
     if (existsSync(this.#keysFile))
       for await (const line of linesOf(bytesOf(this.#keysFile)))
         if (line !== '') keys.add(JSON.parse(line))
-    return keys
+    return keys.difference(await this.noted('skipped'))
   }
 
   async noted(list: List): Promise<Set<string>> {
