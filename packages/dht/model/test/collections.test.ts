@@ -1,4 +1,6 @@
-// A collection with boxed keys is written like any other, and its numbers enter no hash table.
+// Tests Maps and Sets whose numeric keys are boxed, as in `Object(5n)`. A node decodes them so,
+// because chosen numbers could collide in V8's hash tables (src/values/collections.ts). Such a
+// collection is written like any other.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
@@ -52,6 +54,8 @@ test('a collection with boxed keys is written and refused like a real one', asyn
         written(() => fromJson(json) as never)
       )
       const body = encodeValue(isMap ? items.flat() : items).subarray(isMap ? 3 : 2)
+      // The CBOR tag of a Map (259) or a Set (258), and a head with a count of one byte. The bytes
+      // are built by hand, so that they can repeat a key.
       const bytes = Uint8Array.of(0xd9, 1, isMap ? 3 : 2, isMap ? 0xb8 : 0x98, keys.length, ...body)
       assert.deepEqual(
         written(() => decodeBoxed(bytes) as never),

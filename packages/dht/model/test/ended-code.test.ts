@@ -14,6 +14,7 @@ import { dot, record } from './words.ts'
 
 const OLD = record('{a1} a1=x!update')
 
+/** The version that the writer makes of the record's first one. A change of code is a deploy. */
 function written(from: ObjectRecord, writer: string, change: Partial<Content>): Sibling {
   const version = from.siblings[0]!
   const basis = { version, ...(change.code && { isDeploy: true as const }) }

@@ -1,4 +1,5 @@
 // Tagged fields between a reader that declares them and one that does not.
+// src/wire/fields.ts describes their bytes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
@@ -48,6 +49,8 @@ test('a release passes on the optional fields that it does not know, also when i
 
 test('a required field is refused only by a release that does not know it', () => {
   const hex = LATER.toHex({ lock: 'k' }) as string
+  // The header is twice the tag 4, plus 1 for "required". Then come a value of 2 bytes, and the
+  // end.
   assert.equal(hex, '0902016b00')
   assert.deepEqual(LATER.fromHex(hex), { lock: 'k' })
   assert.throws(() => EARLIER.fromHex(hex), /required field 4 is unknown/)

@@ -1,5 +1,7 @@
 // Tests histories and the rules that read them, where the test network cannot reach: copied
 // histories, limits, and many random partitions.
+// A history says which write last changed each part of a version (src/record/history.ts), so that
+// concurrent changes of different parts can be combined.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createPrng } from '@halley/basics'
@@ -25,6 +27,7 @@ const timer = (due: number, name = 'lease'): Timer => ({ name, due, on: 'primary
 const state = (text: string) => ({ state: new Uint8Array(Buffer.from(text)) })
 const textOf = (version: Sibling) => Buffer.from(version.state).toString()
 
+/** An object with the state `x`, and a timer that is due at 1. */
 const FIRST = applyEdits(EMPTY_RECORD, actor(0), [
   { supersedes: [], content: { ...sibling('a1=x!timer'), ...state('x'), timers: [timer(1)] } }
 ])
@@ -51,6 +54,7 @@ function met(...records: ObjectRecord[]): string[] {
     .sort()
 }
 
+// Two concurrent writes: one changes only the state, and the other only the timer.
 const LETTER = write(FIRST, 1, state('letter'))
 const RENEWED = write(FIRST, 2, { timers: [timer(2)] })
 

@@ -113,6 +113,7 @@ describe('a record is refused', () => {
 
   it('with a flag that nobody knows', () => {
     const bytes = encodeRecord({ ...GOOD, siblings: [sibling('a2=x@9')] })
+    // 16 is the flag of a version that expires. The change adds the flag 64.
     assert.throws(() => decodeRecord(changed(bytes, 16, 80)), /unknown flags: 80/)
   })
 

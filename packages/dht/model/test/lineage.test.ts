@@ -33,6 +33,11 @@ function editOf({ siblings }: ObjectRecord, text: string, derived?: Edit['derive
   }
 }
 
+/**
+ * The record after the actor `by` has replaced all its versions. Without `derived`, that is a
+ * client's write. Otherwise the node has made it itself, as for a tick, and has changed the state
+ * or not.
+ */
 const after = (
   record: ObjectRecord,
   by: string,
@@ -53,11 +58,14 @@ function met(a: ObjectRecord, b: ObjectRecord): string {
 }
 
 const FIRST = after(EMPTY_RECORD, 'a', 'x!timer')
+// Two ticks by b: in IDLE neither has changed the state, and in CHANGED the first has.
 const IDLE = after(after(FIRST, 'b', 'x!timer', 'unchanged'), 'b', 'x!timer', 'unchanged')
 const CHANGED = after(after(FIRST, 'b', 'y!timer', 'changed'), 'b', 'y!timer', 'unchanged')
 
 describe('ticks on one side, and on the other', () => {
   const deleted = after(FIRST, 'c', '†')
+  // Each row: the other side's record, and the versions after its merge with IDLE, and with CHANGED
+  // if those differ.
   for (const [what, other, withIdle, withChanged = withIdle] of [
     ['an update', after(FIRST, 'c', 'z!timer'), 'c1=z!timer', 'c1=z!timer b2=y!timer'],
     ['a deploy', after(FIRST, 'c', 'x!get'), 'c1=x!get'],
@@ -98,6 +106,7 @@ describe('ticks on one side, and on the other', () => {
   })
 })
 
+// A remnant is a version whose tick has changed the state, but whose write was superseded.
 describe('a remnant', () => {
   const both = merge(CHANGED, after(FIRST, 'c', 'z!timer/5.3.3'))
 

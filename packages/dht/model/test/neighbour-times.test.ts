@@ -1,4 +1,5 @@
-// The dependencies that the comments in neighbour-times.ts state.
+// Tests that the timeouts in neighbour-times.ts keep the order that their comments rely on. Each
+// list in ASCENDING has to be sorted.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as times from '../src/peers/neighbour-times.ts'
@@ -47,6 +48,7 @@ for (const [rule, chain] of Object.entries(ASCENDING))
   )
 
 test('a longer wait for a stand-in puts off the forgetting, up to a day', () => {
+  // A node is forgotten after 60 s, plus whatever the wait exceeds the default of 10 s by.
   const waits = [1, times.STAND_IN_MS, 120_000, 2 * times.OUTAGE_MS]
   assert.deepEqual(waits.map(times.forgetAfter), [60_000, 60_000, 170_000, times.OUTAGE_MS])
 })

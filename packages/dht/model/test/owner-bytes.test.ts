@@ -1,4 +1,5 @@
-// What a version is charged for the metadata of merges.
+// Tests how much of a version's merge metadata counts towards its owner's storage. A version with
+// code has the first 3,072 bytes free.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { bytesByOwner, type Sibling, siblingBytes } from '../src/index.ts'

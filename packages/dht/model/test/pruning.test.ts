@@ -10,6 +10,8 @@ import { decodeRecord, encodeRecord } from '../src/wire/codec.ts'
 import { actor, dot, record, show, sibling } from './words.ts'
 
 describe('pruning', () => {
+  // Each row: the record before and after. `a1@850` is an entry from the second 850. The two latest
+  // entries always stay, and the grace time is 100 s.
   const table: [string, string, string][] = [
     ['keeps the latest, however old', '{a1@1 b1@900}', '{a1 b1}'],
     ['drops one more if it is older than the grace time', '{a1@1 b1@200 c1@900}', '{b1 c1}'],

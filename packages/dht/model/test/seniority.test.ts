@@ -22,6 +22,9 @@ function created(born: string, parts: Partial<Content> = { code: CODE }): Object
   return applyEdits(EMPTY_RECORD, born, [{ supersedes: [], content }], 1_000_000)
 }
 
+/**
+ * The record of a home that held `held`, once it has merged `other`. It votes for its own object.
+ */
 function hears(voter: string, held: ObjectRecord, other: ObjectRecord): ObjectRecord {
   return withVotes(merge(held, other), held, { voter, n: 3, now: 10 })
 }

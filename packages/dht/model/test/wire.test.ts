@@ -106,6 +106,7 @@ describe('parts', () => {
   })
 })
 
+// A slab is a large buffer into which the encoder writes one message after another.
 describe('messages in one slab', () => {
   it('do not change each other, whatever their lengths are', async () => {
     const lengths = fc.array(fc.oneof(fc.nat(300), fc.nat(100_000)), {

@@ -16,6 +16,11 @@ const MINUTE = 60_000
 const FRAMES = Array.from({ length: 20 }, (_, at) => Buffer.alloc(100_000, at))
 const WHOLE = Buffer.concat(FRAMES)
 
+/**
+ * A fake database of 20 frames. `snapshots` counts its open snapshots, and `ended` has the reasons
+ * for which copies were ended. `grow` adds enough to need a spool, which the next check notices,
+ * 250 ms later.
+ */
 function database(t: TestContext) {
   t.mock.timers.enable({ apis: ['setInterval'] })
   const disk = {

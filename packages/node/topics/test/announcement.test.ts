@@ -1,4 +1,7 @@
 // Tests what a node announces under a topic, in which bucket, and when it renews that.
+//
+// A topic is a tree of buckets, and each peer has its own path of 12 buckets from the root down
+// (src/tree.ts). An entry lasts 15 minutes, and is renewed every five. world.ts has the set-up.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { pathOf, rootOf } from '../src/tree.ts'
@@ -6,6 +9,7 @@ import { fail, keyOf, MINUTE, place, type Request, ROOT, SECOND, World } from '.
 
 const PATH = await pathOf(ROOT, await keyOf('ann'), undefined)
 const RELAY = 'p2p/12D3KooWLoSG7mFMvkiUuRQDPaTWQCUmQG6bkzuXXLTwV4yyFr99/p2p-circuit'
+/** The depth of the bucket that each put went to. The root has depth 0. */
 const depths = (puts: Request[]) => puts.map(({ key }) => key.length - ROOT.length)
 
 async function addressesOf(world: World): Promise<string[]> {

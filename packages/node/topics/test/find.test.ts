@@ -1,4 +1,7 @@
 // Tests which peers `topics.find` returns, and which buckets it reads for them.
+//
+// A topic is a tree of buckets, each with eight children (src/tree.ts). An entry lasts 15 minutes,
+// and its peer counts as still renewing for six. world.ts has the set-up.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Entry, isAuthentic, peerOf, signEntry } from '../src/entries.ts'
@@ -7,6 +10,7 @@ import { pathOf } from '../src/tree.ts'
 import { fail, keyOf, MINUTE, place, ROOT, World } from './world.ts'
 
 const CONTACT = '{"addresses":["/ip4/192.0.2.1/tcp/1"]}'
+/** Places a peer at a round trip of `ms` from a peer at 0. */
 const at = (ms: number) => ({ coordinates: () => place(ms, 0, 0) })
 const ids = (peers: { id: string }[]) => peers.map(({ id }) => id)
 const reads = (world: World) => world.requests.splice(0).filter(({ op }) => op === 'get').length
@@ -24,6 +28,7 @@ async function plant(
   return entry
 }
 
+/** Marks a bucket as having overflowed, so that readers also read its children. */
 function spill(world: World, key: string): void {
   world.buckets.set(key, { entries: [], ...world.buckets.get(key), spillsUntil: world.now + 1 })
 }
@@ -141,6 +146,7 @@ test('a reader believes only entries that are signed for the bucket, and within 
     }))
   ]
   world.buckets.get(ROOT)!.entries.push(other, ...([null, ...forged] as Entry[]))
+  // A bucket with forged entries counts as full, so its eight children are read too.
   assert.deepEqual([await world.found(), reads(world)], [['long', 'old'], 9])
 })
 
@@ -224,6 +230,7 @@ test('coordinates that are none give no estimate', async () => {
 })
 
 test('a search reads its own path first, and goes on until it has 100 peers that are still renewing', async () => {
+  // The last number is the reads: three along the path, or the root and twice eight children.
   for (const [count, ageMs, body, limit, expected] of [
     [100, 6 * MINUTE, CONTACT, 20, 3],
     [99, 0, CONTACT, 20, 17],
@@ -252,6 +259,7 @@ test('a search reads its own path first, and goes on until it has 100 peers that
 test('a search ends in a tree without end', async () => {
   const world = new World()
   world.before = () => fail('PIN_MISMATCH')
+  // The buckets of its own path, and MAX_READS further ones.
   assert.deepEqual([await world.found(), reads(world)], [[], 12 + 10_000])
 })
 

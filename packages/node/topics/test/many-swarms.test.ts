@@ -21,6 +21,7 @@ test('many topics become ready with few requests in flight, and then search less
   const ready = Promise.all(joins.map(async (swarm) => (await swarm).ready()))
   assert.equal((await world.outcome(ready))[0], 'done')
   assert.equal(mostInFlight, 32)
+  // Routine searches are 30 ms apart on average, so each of 250 topics has one in 7.5 s.
   await world.pass(7 * SECOND)
   assert.equal(world.requests.length, TOPICS)
   await world.pass(SECOND)

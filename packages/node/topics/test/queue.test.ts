@@ -1,9 +1,11 @@
 // How announcements, renewals and withdrawals queue, retry and end.
+// `world.outcome` (world.ts) returns how a call has ended, and after how many milliseconds.
 import assert from 'node:assert/strict'
 import { getEventListeners } from 'node:events'
 import { test } from 'node:test'
 import { fail, MINUTE, SECOND, World } from './world.ts'
 
+/** A peer with `count` topics. `announced` counts the buckets that have a live announcement. */
 async function start(count = 0) {
   const world = new World()
   const ann = await world.peer('ann')
@@ -17,6 +19,7 @@ async function start(count = 0) {
 test('32 topics are in flight at a time, and a stop lasts while withdrawals succeed', async () => {
   const { world, ann, announceAll, announced } = await start(129)
   world.latencyMs = 3 * SECOND
+  // 129 topics take five rounds of 3 s.
   assert.deepEqual(await world.outcome(announceAll()), ['done', 15 * SECOND])
   assert.deepEqual(
     [announced(), world.takePuts('ann').filter(({ at }) => at === world.now - 15 * SECOND).length],
@@ -49,6 +52,7 @@ test('calls for one topic run one after the other', async () => {
   assert.deepEqual(await world.found(), ['ann'])
 })
 
+// The pause doubles from 250 ms to 4 s. A job is retried for 20 s, or 32 times under overload.
 for (const [code, expectedMs] of [
   ['TIMEOUT', 23_750],
   ['BUSY', 115_750],

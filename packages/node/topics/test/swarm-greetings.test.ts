@@ -1,5 +1,7 @@
 // Tests the greetings of a swarm: which peers get a socket, and how two simultaneous dials become
 // one socket.
+// A greeting proves that its sender knows the topic's name (src/swarm/greeting.ts). swarm-world.ts
+// has the set-up.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng } from '@halley/basics'
@@ -64,6 +66,7 @@ test('a channel without a greeting is given up: at once if it sends something el
     [FRAME.data, valid],
     [FRAME.greeting, '{'],
     [FRAME.greeting, 'null'],
+    // With its header of 4 bytes, this exceeds the 1,024 that a greeting may take.
     [FRAME.greeting, valid.padEnd(1_021)]
   ] as const
   for (const [type, text] of frames)

@@ -1,4 +1,5 @@
-// Sockets that resume on another channel, and further sockets.
+// Tests that a socket resumes on another channel if its own falls silent, and that peers can open
+// further sockets beside their first. swarm-world.ts has the set-up.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
@@ -10,6 +11,9 @@ import { MINUTE, SECOND } from './world.ts'
 
 const FILE = randomBytes(5_000_000)
 
+/**
+ * Makes all existing channels lose what is sent, and tells the nodes that something has changed.
+ */
 function silence(world: SwarmWorld): void {
   for (const end of world.ends) end.isSilent = true
   for (const listener of world.listeners.values()) listener.onChange()

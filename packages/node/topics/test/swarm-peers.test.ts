@@ -1,4 +1,7 @@
 // Tests which peers a swarm dials, and when (swarm/peers.ts).
+// Each peer is one letter, and the node itself is `m`. So the next peer on the ring is the next one
+// in the alphabet, wrapping round after z. `dials` returns the peers whose dials begin at that
+// time.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Peers, type Policy } from '../src/swarm/peers.ts'

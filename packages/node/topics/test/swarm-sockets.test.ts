@@ -1,4 +1,5 @@
 // How a socket ends, moves, and treats a peer that breaks the rules.
+// swarm-world.ts has the set-up, and src/swarm/socket.ts explains the frames.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { buffer } from 'node:stream/consumers'
@@ -129,6 +130,7 @@ test('a dialler whose peer closes each socket backs off further than after a cut
 })
 
 test('leave waits for a slow reader for two minutes, and for 20 s if the peer takes nothing', async () => {
+  // A writer may be 2 MiB ahead of its reader. At 100,000 bytes a second, the rest takes 29 s.
   for (const [bytesPerSecond, seconds, state] of [
     [100_000, 29, 'ended, closed'],
     [10_000, 120, LOST],
@@ -202,6 +204,10 @@ test('a move that fails leaves the socket at its relay, and is repeated', async 
 test('a peer that breaks the rules is cut off', async () => {
   const count = (number: number) => Buffer.of(0, 0, 0, 0, 0, number)
   const data = (bytes: number): [number, Buffer] => [FRAME.data, Buffer.alloc(bytes)]
+  // In each list, only the last frame breaks a rule: an unknown type, a malformed credit, credit
+  // for bytes that were never sent, a move without a new channel, too large a payload, more than
+  // the window of 2 MiB in large frames and in empty ones (which count 128 bytes each), data after
+  // the end, and two ends.
   const offences: [number, Buffer][][] = [
     [[99, count(0)]],
     [[FRAME.credit, Buffer.of(0)]],

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { SwarmWorld } from './swarm-world.ts'
 import { fail, MINUTE, SECOND } from './world.ts'
 
+/** A LAN on which these nodes are seen. A test adds to `ids`, and then calls `onPeer`. */
 function lanOf(world: SwarmWorld, ...ids: string[]) {
   const since = world.now
   const peers = () => ids.map((id) => ({ id, multiaddrs: [], ageMs: world.now - since }))

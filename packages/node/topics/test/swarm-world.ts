@@ -32,6 +32,9 @@ export class SwarmWorld extends World {
   routeMs = (_from: string, _to: string): number => 10
   dialMs = (_from: string, _to: string): number => 10
   isDirect = true
+  /**
+   * Both ends of each channel, in the order of opening: first the dialler's, then the acceptor's.
+   */
   readonly ends: End[] = []
   readonly dials: { from: string; to: string; at: number }[] = []
   readonly listeners = new Map<string, ChannelListener>()
@@ -85,6 +88,10 @@ export class SwarmWorld extends World {
     return Object.assign(swarm, { sockets, node })
   }
 
+  /**
+   * Connects ann, who only dials, to ben, who only accepts. `near` is ann's socket, and `far`
+   * ben's. Their channel has the ends 0 and 1.
+   */
   async pair() {
     const [ann, ben] = [
       await this.join('ann', { accept: false }),
@@ -170,6 +177,7 @@ export function record(socket: SwarmSocket) {
   return { bytes: () => Buffer.concat(chunks) }
 }
 
+/** `open`, `closed` or the error's message; after `ended, ` if the socket has read a clean end. */
 export function stateOf({ closed, errored, readableEnded }: SwarmSocket): string {
   return `${readableEnded ? 'ended, ' : ''}${closed ? (errored?.message ?? 'closed') : 'open'}`
 }

@@ -14,6 +14,7 @@ export const [SECOND, MINUTE] = [1_000, 60_000]
 export const ROOT = rootOf('chat')
 
 const source = readFileSync(new URL('../src/bucket.aso.js', import.meta.url), 'utf8')
+// Evaluates the bucket's code with a given `comet` and `Date`, and returns its handlers.
 const bucketWith = new Function('comet', 'Date', source.replace('export default', 'return'))
 
 export interface Request {
@@ -116,6 +117,7 @@ export class World {
     })
   }
 
+  /** The names of all peers that a new peer finds under the topic. */
   async found(topic = 'chat'): Promise<string[]> {
     const peers = await (await this.peer('seeker')).find(topic, { limit: Infinity })
     return peers.map(({ id }) => id).sort()

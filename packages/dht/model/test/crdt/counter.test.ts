@@ -1,5 +1,6 @@
 // When a counter drops the tombstone of a removal. Dropping it early loses exactness, and never
 // dropping it lets a state grow.
+// src/crdt/counter.ts explains spans, and src/crdt/writers.ts lines and archives.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Span, withoutTombstones } from '../../src/crdt/counter.ts'
@@ -7,6 +8,7 @@ import { type Line, PARTITION_MS } from '../../src/crdt/writers.ts'
 
 const lineOf = (actor: string): Line => ({ actor, first: 1, since: 10, from: 10, to: 90 })
 
+// The first ten digits of an actor change with each start, and the last six name its database.
 const OWN = lineOf('0000000001aaaaaa')
 const RESTARTED = lineOf('0000000002aaaaaa')
 const OTHER = lineOf('0000000001bbbbbb')
@@ -20,6 +22,7 @@ const tombstone = (line: Line, removedAt = 50): Span => ({
   removedAt
 })
 
+/** Whether the tombstone survives a write by this line at the time `at`. */
 function isKept(span: Span, line: Line, at = 90): boolean {
   return withoutTombstones([span], { line, at }).length === 1
 }

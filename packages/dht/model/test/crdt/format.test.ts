@@ -1,4 +1,5 @@
-// Where a state keeps its bookkeeping, and which forged bytes are refused.
+// Tests where a state keeps the bookkeeping of its `crdt` fields, and which forged bytes are
+// refused. src/crdt/tree.ts explains nodes and marks, writers.ts lines, and excerpt.ts excerpts.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isWritten } from '../../src/crdt/changes.ts'

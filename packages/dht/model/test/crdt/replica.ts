@@ -70,6 +70,7 @@ export type Change = (state: Loose) => void
 
 export class Replica {
   version: Version
+  /** How often the node has restarted. Each start writes as another actor. */
   starts = 0
   readonly #type: RecordDeclaration
   readonly #database: number

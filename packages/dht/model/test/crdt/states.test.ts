@@ -40,11 +40,13 @@ function written(
   return replica.version
 }
 
+/** The version after existing data without bookkeeping has been given these types. */
 function adopted(type: RecordDeclaration, data: object, writtenAt = START): Version {
   const plain = encodeValue(data)
   return versionOf(upgradedState(type, { state: plain, writtenAt }, false, plain))
 }
 
+/** The version after an upgrade to these types, which has turned its state into `data`. */
 function upgraded(type: RecordDeclaration, { state }: Version, data: object): Version {
   return versionOf(upgradedState(type, { state, writtenAt: START }, true, encodeValue(data)))
 }
@@ -101,6 +103,7 @@ test('entries may lack fields unless those would make the state far larger', () 
       type,
       encodeValue({ x: new Map(Array.from({ length: count }, (_, key) => [key, entry])) })
     )
+  // Each empty entry gets an initial text of 1,000 characters.
   assert.ok(conform(60, {}).length > 60_000)
   assert.ok(conform(500, { inner: { text: 'b'.repeat(50) } }).length < 40_000)
   assert.throws(() => conform(70, {}), /lack most of their declared fields/)

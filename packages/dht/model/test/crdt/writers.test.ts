@@ -1,4 +1,5 @@
-// Which writers a state remembers, and which writes it counts as seen.
+// Tests which writers the state of `crdt` fields remembers, and which writes it counts as seen.
+// src/crdt/writers.ts explains stamps, lines, periods and archives.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isArchive, type Line, Writers } from '../../src/crdt/writers.ts'
@@ -12,6 +13,7 @@ function lineOf(database: number, from: number, to = from): Line {
   return { actor: actorOf(database), first: 1, since: from, from, to }
 }
 
+/** The first and the last stamp of each line. */
 const stretches = ({ lines }: Writers) => lines.map(({ from, to }) => [from, to])
 
 test('the order of the lines does not depend on the order of a merge', () => {

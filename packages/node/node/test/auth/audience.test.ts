@@ -1,5 +1,5 @@
-// The names that users sign for. packages/interfaces/client/test/user.test.ts has clusters with
-// different ids.
+// Tests which clusters accept each other's audience: the name of a cluster in a request that a user
+// has signed. packages/interfaces/client/test/user.test.ts has clusters with different ids.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Audience } from '../../src/auth/audience.ts'

@@ -1,4 +1,15 @@
 // Imports that arrive together are stored in batches, with the guarantees of single requests.
+//
+// There are five nodes (small-cluster.ts). A key's first letter names its coordinator, so the homes
+// of `b1` are B, C and D. A batch takes these steps:
+//
+//   import-many          the origin sends it to the coordinator
+//   probe-many, flags    the coordinator asks the other nodes whether the keys are free
+//   confirm, confirmed   it asks the origin for permission to write
+//   write-many, flags    it sends the copies to the other homes
+//   imported             it answers the origin
+//
+// An import that is made "alone" travels as an ordinary `request`.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
@@ -52,6 +63,7 @@ test('each node gets one message of each kind for all keys', () => {
   const cluster = new SmallCluster()
   const keys = [...numbered('a', 50), ...numbered('b', 50)]
   assert.deepEqual(cluster.request('A', imports(keys))(), all('ok', 100))
+  // A and B each probe four nodes, and write to two. Only B's batch has to leave the origin.
   const counts = Object.entries(Object.groupBy(cluster.sent, ({ message }) => message.type))
   assert.deepEqual(Object.fromEntries(counts.map(([type, sent]) => [type, sent.length])), {
     ...{ 'import-many': 1, confirm: 1, confirmed: 1, imported: 1 },
@@ -73,6 +85,7 @@ test('a batch stores what a single import stores', () => {
   assert.deepEqual([cluster.count('request'), cluster.count('import-many')], [2, 2])
 })
 
+// At most 1,024 imports are in batches at a time, and 128 alone (import/batch-origin.ts).
 test('thousands of imports wait for their turn, in batches and alone', () => {
   const cluster = new SmallCluster()
   const requests = imports(numbered('b', 1_100))

@@ -1,4 +1,6 @@
 // What an origin does about a coordinator that is late or down.
+// A coordinator gets a ping after 250 ms, and counts as silent if that is unanswered 1,000 ms
+// later.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type ClientRequest, type ClientResponse, EMPTY_RECORD, NO_USAGE } from '@halley/model'
@@ -20,8 +22,9 @@ const OK: ClientResponse = {
 const GET: ClientRequest = { op: 'get', key: 'k', source: true }
 
 /**
- * Node A has forwarded a request. `step` returns what it then sends to peers and answers to its
- * client.
+ * Node A has forwarded a request to B. `at` sets the time, `answer` and `confirm` deliver a peer's
+ * response and its request for permission, and `again` makes a second request. Each returns what A
+ * then sends to peers, and `answer` if it responds to its client.
  */
 function forwarded(request: ClientRequest, list: readonly string[], down?: string) {
   const node = new Node({

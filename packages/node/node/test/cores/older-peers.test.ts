@@ -16,6 +16,7 @@ test('only a peer of this release learns which siblings yield', () => {
   cluster.rest(5_000)
   cluster.forge('B', 'A', { type: 'write', id: 1, key: 'k', record: cluster.held('B', 'k') })
 
+  // A has two siblings, of which the earlier yields. A peer that is not told so sees a conflict.
   const isConflictAtB = [ownPeerVersion('new'), OLDEST_PEER].map((version) => {
     cluster.feed('A', { type: 'peer.connected', peer: 'B', version })
     // A retry goes to the coordinator.

@@ -1,5 +1,6 @@
-// An ordered request whose bytes are still crossing a slow line. `npm run nat -- slow-requests` has
-// a real one.
+// Tests that a node keeps waiting for the leader of a Raft group while the bytes of its request are
+// still crossing a slow line. `find` is the message with which it seeks the leader again. `npm run
+// nat -- slow-requests` has a real line.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { encodeValue, orderedKey } from '@halley/model'

@@ -21,6 +21,7 @@ function stopTime(t: TestContext): (seconds: number) => void {
   }
 }
 
+/** Runs `everyChange` on a fake network. `reads` counts its polls, and `calls` its reports. */
 function watched(t: TestContext) {
   const pass = stopTime(t)
   const network = { changes: 0, reads: 0, unmet: 0, wake: () => {} }
@@ -70,6 +71,11 @@ test('a node with unmet neighbours notices without an event when it has ceased t
   assert.equal(calls(), 1)
 })
 
+/**
+ * Runs the health checks of a fake node with two peers. `checks` is called once by each check, and
+ * `events` has what is logged.
+ * @param watch is given the function that wakes the checks
+ */
 function checked(t: TestContext, watch?: (wake: () => void) => void) {
   const pass = stopTime(t)
   const peers = t.mock.fn(() => ['b', 'c'].map((id) => ({ id, connected: true })))

@@ -7,6 +7,8 @@ import type { Invocation, Outcome, Waiting } from '@halley/objects'
 import { createSandbox } from '@halley/sandbox'
 import { evaluateBatch } from '../../src/driver/handlers/evaluate.ts'
 
+// The nth event of a batch has the caller n and the time n. Its payload says what else the handler
+// does. The usual reply is the callers so far, the calls that this heap has seen, and the time.
 const SOURCE = `globalThis.calls = 0
 export default {
   async onGet ({ id, payload }) {

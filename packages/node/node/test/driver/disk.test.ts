@@ -23,6 +23,7 @@ import { feedIndex, list } from '../../src/driver/disk/disk-index.ts'
 
 const X = record('{a1} a1=x')
 
+/** A copy's "mark": what the index stores about it. */
 function markOf(key: Key, of: ObjectRecord, rest: Partial<IndexMark> = {}): IndexMark {
   return {
     n: 3,

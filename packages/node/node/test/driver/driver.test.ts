@@ -109,6 +109,7 @@ test('a sweep lets the event loop run between the pages of the index', async (t)
   })
   meetNeighbours()
   await until(() => cells >= 512)
+  // One page has 128 cells (LISTED_CELLS in replication's ending/sweep.ts).
   assert.equal(most, 128)
 })
 

@@ -1,4 +1,5 @@
-// What is masked in the response to a webhook, and what is not.
+// Tests that the credentials of a webhook's destination become `***` if its response repeats them,
+// in whatever encoding, and that nothing else is changed.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'

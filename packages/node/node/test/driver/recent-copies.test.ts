@@ -1,4 +1,5 @@
 // Tests the cache of a node's copies: it returns what the storage would, and its size is bounded.
+// `load(storage, key, true)` reads the disk although the copy is cached.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { bytesByOwner, digestOf, type IndexMark, keyBytes, type ObjectRecord } from '@halley/model'
@@ -97,6 +98,8 @@ describe('copies read or written lately', () => {
   it('make room for each other', () => {
     const recent = new RecentCopies()
     const copy = { record: X, local: null }
+    // The cache has 16 MiB, and each copy counts a little more than its bytes. So three of these
+    // fit.
     const large = 4 * 1024 * 1024
     for (const key of ['a', 'b', 'c']) recent.set(key, copy, large)
     assert.equal(recent.get('a'), copy)

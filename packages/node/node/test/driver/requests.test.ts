@@ -17,6 +17,10 @@ import { Poster } from '../../src/driver/webhooks/poster.ts'
 
 const TOKEN = 'sk_0123456789abcdef'
 
+/**
+ * Starts a server, and a poster whose destination `shop` it is. `send` makes one request, and
+ * `requests` has those that the server has received.
+ */
 async function start(
   t: TestContext,
   respond: (response: ServerResponse) => void,
@@ -113,6 +117,10 @@ const REFUNDS = [
   'refunds/'
 ]
 
+/**
+ * The destination of the URL, and the path below it; empty if the sender may not use the URL. The
+ * class `agent` may use the destination `wide`, and only `audit` may use `narrow`.
+ */
 function routed(wide: string, narrow: string, url: string, sender = 'agent'): string {
   const { destinationUrls, destinations } = settingsOf(
     destinationsOf({

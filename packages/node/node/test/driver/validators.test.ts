@@ -1,5 +1,7 @@
 // The order in which validators of owned keys run, with a sandbox whose runs end when the test says
 // so.
+// Each validator first gets a trial within small limits. One that exceeds them waits for a slow
+// run. An empty verdict accepts the entry.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'

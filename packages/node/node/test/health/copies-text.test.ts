@@ -1,4 +1,9 @@
 // Tests the sentence about missing copies, and when the automatic counts of copies are due.
+//
+// A count is due 2 s after a node has come or gone, 10 s after a count that has found missing
+// copies, and otherwise after 30 s, or after 120 s if all was well and nothing was written. With
+// more than five peers, the intervals grow. The second argument of `isDue` is the number of writes
+// so far.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -109,8 +114,10 @@ test('many nodes that serve requests spread their counts after a failure, and re
     return times.isDue(now, 0)
   }
   assert.ok(isDueAt(2_000, 4, true) && isDueAt(2_000, 20, false))
+  // 2 s, plus half (the jitter) of 10 s for each of the 20 peers.
   assert.deepEqual([isDueAt(101_999, 20, true), isDueAt(102_000, 20, true)], [false, true])
   assert.deepEqual(
+    // For each of the five nodes, the rest is 50 times as long as the count, but at most 10 s.
     [counted(4, 100).isResting(24_999), counted(4, 100).isResting(25_000)],
     [true, false]
   )

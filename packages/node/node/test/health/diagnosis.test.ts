@@ -14,6 +14,7 @@ function cluster(peers: string, rest: Partial<Snapshot> = {}): Snapshot {
 }
 
 test('requests fail without a quorum, without room, and without enough homes of a key', () => {
+  // The second argument is the number of nodes that refuse writes.
   assert.equal(whyRequestsFail(cluster('bC'), 0), undefined)
   assert.equal(whyRequestsFail(cluster('BC'), 1), undefined)
   assert.match(whyRequestsFail(cluster('bc'), 0)!, /need 2 nodes, and 1 is up/)

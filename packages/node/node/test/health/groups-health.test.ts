@@ -12,6 +12,10 @@ function members(text: string): GroupMember[] {
   }))
 }
 
+/**
+ * Judges two groups: a healthy one, and one with these members.
+ * @param down a node that is known to be down, whatever the group says
+ */
 function judged(text: string, rest: Partial<GroupView> = {}, down = '') {
   const whole: GroupView = {
     group: 0,
