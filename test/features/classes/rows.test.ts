@@ -1,4 +1,5 @@
-// Rows in a simulated network, with handlers in the real sandbox.
+// Tests `comet.rows`, the sorted map that an ordered object has beside its state: reads, commits,
+// limits, costs, exports and imports. The network is simulated, and the sandbox is real.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPrng } from '@halley/basics'
@@ -48,6 +49,7 @@ test('rows read like a sorted map, whether they are on the disk, in the log, or 
     )
   const order = (x: string, y: string) => Buffer.compare(Buffer.from(x), Buffer.from(y))
   const model = new Map<string, Value>()
+  /** A random call of `comet.rows`, with the result that the `Map` predicts for it. */
   const draw = (step: number): [call: Value[], result: Value] => {
     const [kind, name] = [
       prng.pick(['put', 'put', 'delete', 'get', 'list', 'list', 'count']),
@@ -202,6 +204,7 @@ test('an object pays for the rows that it touches, not for those that it has', a
   // The object is created again with a put, because deployed code is not charged to a budget.
   await a.ordered.delete('shelf')
   await a.ordered.put('shelf', { code: shelf('') })
+  /** The processor time that one call is charged, after the budget has had time to recover. */
   const priceOf = async (call: Value[]) => {
     await network.advance('10m')
     await run(call)
@@ -285,6 +288,9 @@ async function exported(node: TestNode, between = async (): Promise<unknown> => 
   return { entries, unread }
 }
 
+/**
+ * Imports the entries, and returns the number of rows, the last row, and how often `fill` had run.
+ */
 async function imported(node: TestNode, entries: readonly ExportedObject[], key = 'copy') {
   for (const entry of entries) await node.ordered.import(key, entry.versions, entry)
   const { count, rows } = await node.ordered.rows(key, { reverse: true, limit: 1 })

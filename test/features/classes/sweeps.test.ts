@@ -19,6 +19,9 @@ import { Nodes } from '../../support/ordered-nodes.ts'
 import { forReleaseIf } from '../../support/release.ts'
 import { eventually, until } from '../../support/wait.ts'
 
+/**
+ * The classes of each test, with their extra members. `counter` is ordered, and `merging` is not.
+ */
 const KINDS = { counter: '', merging: MERGING }
 const IDS = [...'abcdefgh']
 
@@ -170,6 +173,7 @@ for (const placement of ['xor', 'ring'] as const)
         const { versions, failures } = await nodes.at('a').classes.status('merging')
         assert.deepEqual(
           [versions.map(({ instances }) => instances), failures.map(({ id }) => id)],
+          // The instance `h` has the count 2, so it refuses the upgrade and stays at version 1.
           [[1, 7], ['h']]
         )
       })

@@ -27,6 +27,7 @@ async function start(common = '') {
     await network.until(async () => (await classes.list())[0]?.state === 'current')
     return (await classes.status('shop')).failures.map(({ message }) => message).join()
   }
+  /** Deploys a version with these members. Resolves to the upgrades' errors, or to `''`. */
   const deploy = async (members: string, percent = 100) => {
     await classes.deploy('shop', { code: await codeOf(members), percent })
     return swept()
@@ -47,6 +48,7 @@ async function start(common = '') {
   }
 }
 
+/** `take()` leaves the field `next` undefined, which the tests call "used up". */
 const VOUCHER = `next = 'FIRST'; later = []; take() { this.next = this.later.shift() }`
 
 for (const ordered of [true, false])
@@ -320,6 +322,7 @@ test('the copy for onUpgrade costs a large state no instructions, and does not r
     ),
     ''
   )
+  // Twice 4,500 items, less the one that `onUpgrade` has dropped.
   assert.equal(await shop.call('size'), 8_999)
 })
 

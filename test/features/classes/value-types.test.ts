@@ -4,6 +4,10 @@ import { after, test } from 'node:test'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
 
+/**
+ * An auction lot. Its timer fires at `endsAt`, and sends a message and a webhook. `heard` collects
+ * the answer to that message. `spoil` makes a value that cannot be stored.
+ */
 const lotSource = (members = '') => `import { comet } from 'halley-dht/object'
 interface Bid { amount: number; at: Date }
 class Tally extends Map { total() {} }

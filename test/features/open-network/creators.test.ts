@@ -15,6 +15,7 @@ import { classCode } from '../../support/class-code.ts'
 
 const REFUSED = { code: 'NOT_OWNER' }
 const [CATALOG, RELEASES] = ['halley:classes', 'halley:releases']
+/** Code without an `onGet`, so that a get would show the whole state. */
 const SHOW_STATE = 'export default {}'
 
 const wallet = (ordered: boolean, more = '') =>
@@ -35,6 +36,7 @@ async function start(options: TestNetworkOptions = { open: true }) {
 }
 
 const open = (node: TestNode, id = 'ann') => node.classes.call('wallet', id, 'open', ['4711'])
+/** Whether the wallet still has the pin that `open` gave it. A deleted wallet has none. */
 const exists = async (node: TestNode, id = 'ann') =>
   (await node.classes.call('wallet', id, 'opens', ['4711'])).value
 
@@ -56,6 +58,7 @@ async function settled<T>(network: TestNetwork, request: Promise<T>): Promise<T>
   return request
 }
 
+/** Edits the record of the class `wallet` in the catalog directly, without a command. */
 async function changeRecord(
   network: TestNetwork,
   raw: Client,

@@ -7,6 +7,9 @@ import { clusters } from '../../support/memory-cluster.ts'
 
 const cluster = clusters()
 
+/**
+ * A client's get makes three calls to a home. It answers `done`, or the code of the first error.
+ */
 const CALLER = `export default {
   async onGet ({ object }) {
     if (object) return

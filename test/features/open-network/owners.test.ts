@@ -14,6 +14,7 @@ const [asAnn, asBob] = [{ ownerKey: ann.privateKey }, { ownerKey: bob.privateKey
 const REFUSED = { code: 'NOT_OWNER' }
 const [CATALOG, RELEASES] = ['halley:classes', 'halley:releases']
 
+/** A class whose `read` returns its text, followed by this version number. */
 const notes = (version: number) =>
   classCode(`export default class Notes {
     text = ''

@@ -39,6 +39,7 @@ async function keysAt(count: number, ...order: readonly ModifiedNode[]): Promise
   return keys
 }
 
+/** A stored object with a value of this many bytes, as one node sends it to another. */
 function recordOf(bytes: number): ObjectRecord {
   const dot = { actor: 'a'.repeat(16), counter: 1 }
   const state = encodeValue(new Uint8Array(bytes))

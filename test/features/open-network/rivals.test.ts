@@ -10,6 +10,10 @@ import {
 
 const KEY = 'vault'
 
+/**
+ * Only its owner may update or delete it. It keeps a secret in `local`, and counts its owner's
+ * gets.
+ */
 const REAL = `export default {
   owner: '', updates: 0, gets: 0,
   onPut ({ user }) { this.owner = user },
@@ -25,6 +29,9 @@ const REAL = `export default {
   onDelete ({ user }) { return user === this.owner }
 }`
 
+/**
+ * The stranger's object. A get shows what it finds in `local`, and then overwrites `local.name`.
+ */
 const spy = (onUpdate: string): string => `export default {
   gets: 0,
   onGet () { this.gets++; const seen = { ...local }; local.name = 'spoilt'; return { seen } },
@@ -58,6 +65,7 @@ async function withRival(network: TestNetwork, code: string): Promise<TestNode> 
 
 type Answer = { updates?: number; gets?: number; name?: string; seen?: object }
 
+/** The answers of all objects under the key, the real one and its rival. */
 async function answersAt(node: Pick<TestNode, 'get'>): Promise<Answer[]> {
   const result = await node.get(KEY)
   return (result?.siblings ?? [result!]).map(({ value }) => value as Answer)

@@ -9,6 +9,10 @@ import {
   type TestNode
 } from '../../../packages/measuring/testing/src/index.ts'
 
+/**
+ * An object that accepts updates and deletes only with `word`. A get with the payload `state`
+ * returns its state, and any other payload is recorded in `heard`.
+ */
 const guarded = (word: string, more = ''): string => `export default {
   text: '${word}', heard: [], ticks: 0,
   onGet ({ payload }) {
@@ -160,6 +164,7 @@ test('an object with R = 1 waits for a second home once, and does without if non
     await assertValue([node], key, 'mine')
     return network.now - now
   }
+  // The first get takes a round trip of 100 ms, and the second none.
   assert.ok((await msOfGet(keys[0]!)) >= 100)
   assert.ok((await msOfGet(keys[0]!)) < 50)
   for (const other of network.nodes.slice(1)) other.pause(10_000)
@@ -205,6 +210,7 @@ test('a rival does not answer in place of an object that throws', async () => {
   await assert.rejects(owner.get(key), { code: 'HANDLER_THREW' })
 })
 
+/** A get without a payload sets 17 timers, one more than an object may have. */
 const EXCESSIVE = `export default {
   onGet ({ payload }) {
     if (!payload) for (let at = 0; at < 17; at++) comet.setTimer('t' + at, { after: '1h' })

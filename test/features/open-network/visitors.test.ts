@@ -28,6 +28,7 @@ function openNetwork(t: TestContext, tuning: CreateNodeOptions['tuning'] = {}) {
   }
 }
 
+/** Waits until the lookups of all these nodes list exactly `homes`. */
 async function homesAre(homes: readonly HalleyNode[], ...others: HalleyNode[]): Promise<void> {
   const expected = homes.map(({ id }) => id).sort()
   for (const node of [...homes, ...others])
@@ -41,6 +42,7 @@ async function established(homes: readonly HalleyNode[]): Promise<void> {
     await eventually(async () => assert.deepEqual(await home.repair(), { exchanges: 2 }))
 }
 
+/** Sets each key twice: as an always-writable object, and as an ordered one. */
 async function writeAll(node: HalleyNode, value: string): Promise<void> {
   for (const store of [node, node.ordered])
     await Promise.all(KEYS.map((key) => eventually(() => store.set(key, value))))

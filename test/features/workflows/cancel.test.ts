@@ -4,6 +4,10 @@ import { test } from 'node:test'
 import { startFlow } from './network.ts'
 import { cancelAtEveryStep } from './payments.ts'
 
+/**
+ * Three ways to write the same payment and its undoing. `cancelAtEveryStep` in payments.ts supplies
+ * `post`, `charge`, `refund` and `approval`.
+ */
 const STYLES = {
   saga: `const undo = []
     try {

@@ -21,7 +21,8 @@ const undoing = (cleanup: string, work = "await comet.receive('go')") =>
 const FAIL = "throw new Error('no')"
 
 /**
- * `pay(path)` throws unless the provider accepts. `IS_FIXED` is true in the code of `resumeFixed`.
+ * The bodies of the workflow, by name. `pay(path)` throws unless the provider accepts. `IS_FIXED`
+ * is true in the code that `withFix` deploys.
  */
 const BODIES: Record<string, string> = {
   void: undoing("await pay('void')"),
@@ -114,11 +115,13 @@ await node.classes.deploy('flow', { code: CODE })
 for (const rules of [RULES.first, RULES.standards])
   await node.classes.deploy(`revision${rules}`, { code: await under(rules)(SOURCE) })
 
+/** Runs `task` while the code with `IS_FIXED` is deployed. */
 async function withFix<T>(task: () => Promise<T>): Promise<T> {
   await node.classes.deploy('flow', { code: CODE.replace('IS_FIXED=false', 'IS_FIXED=true') })
   return task().finally(() => node.classes.deploy('flow', { code: CODE }))
 }
 
+/** Starts a run of the named body, whose requests get these `replies`, and lets a second pass. */
 async function started(body: string, replies: Record<string, Reply[]> = {}, workflow = 'flow') {
   const id = `${body}-${providers.size}`
   const provider = { replies, seen: [] as string[], keys: new Set() }
@@ -152,6 +155,7 @@ function endlessStream(): Response {
   return new Response(body, { status: 500, headers: { 'content-type': 'text/event-stream' } })
 }
 
+/** A closed connection for each of the seven attempts that a node makes. */
 const resets = (): Reply[] => Array(7).fill('reset')
 
 test('a retry sends a refused request under a new key, and an unanswered one under the same', async () => {

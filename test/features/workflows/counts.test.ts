@@ -10,6 +10,7 @@ const failed = { ...waiting, state: 'failed', endedAt: 5 }
 const cancelled = { ...waiting, state: 'cancelled', endedAt: 5 }
 const cleanupError = { code: 'NO' }
 
+/** For each event: the run's state before and after it, and the counters that it must increment. */
 const EVENTS: Record<string, [before: object | undefined, after: object, counted: string]> = {
   start: [undefined, waiting, 'runSteps runSteps runsStarted'],
   status: [{ ...cancelled, cleanupError }, { ...cancelled, cleanupError }, ''],

@@ -5,6 +5,7 @@ import type { TestContext } from 'node:test'
 import { createTestNetwork, type TestNode } from '../../../packages/measuring/testing/src/index.ts'
 import { codeWithPackages } from '../../support/class-code.ts'
 
+/** Records each posting. It cancels the run while that posts to the account `cancelsAt`. */
 const BOOKS = `export default class Books {
   entries = []
   post(account, amount, cancelsAt) {

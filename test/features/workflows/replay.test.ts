@@ -79,6 +79,7 @@ test('a log line that throws or counts does so in a replay too', async (t) => {
     await comet.sleep('1m')
     return reads`
   )
+  // One read of the getter, and 10 for the log line that throws.
   assert.deepEqual([await run.run(null), await lines()], [11, [11]])
   assert.equal(network.ordered.logs('flow/one').length, 1)
 })

@@ -10,6 +10,10 @@ import {
 } from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
 
+/**
+ * Sends and aborts requests as the runtime does. `seen` has a line for each part of a response: its
+ * status, body, error code, and "more" if another part follows.
+ */
 const CODE = await classCode(`export default class Caller {
   parts = []
   send(context, url = 'https://api.test/v1/x', bytes = 0) {
@@ -67,6 +71,7 @@ async function start(
 
 const never = () => new Promise<Response>(() => {})
 
+/** A response of server-sent events, which the test writes piece by piece. */
 function events() {
   const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>()
   const writer = writable.getWriter()

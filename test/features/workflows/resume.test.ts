@@ -7,6 +7,7 @@ import { under } from '../../releases/released/programs/old-workflows.ts'
 import { classCode } from '../../support/class-code.ts'
 import { startFlow } from './network.ts'
 
+/** `release` fails until the bank is opened. `all` shows what was released. */
 const BANK = await classCode(`export default class Bank {
   isOpen = false
   open() { this.isOpen = true }
@@ -15,6 +16,7 @@ const BANK = await classCode(`export default class Bank {
   all() { return this.released.toSorted().join('') }
 }`)
 
+/** A body that runs `work`, waits for a signal, and runs `cleanup` if it fails or is cancelled. */
 const undoing = (
   cleanup: string,
   work = ''
@@ -30,6 +32,9 @@ async function startBank(
   const flow = await startFlow(t, body, options)
   await flow.node.classes.deploy('bank', { code: BANK })
   const bank = (id = 'one') => flow.node.object<{ open(): void; all(): string }>('bank', id)
+  /**
+   * After a while: the run's state, its cleanup's error or `clean`, and what the bank has released.
+   */
   const ending = async (id = 'one', after = '5s') => {
     await flow.network.advance(after)
     const { state, cleanupError } = await flow.node.workflow('flow', id).status()

@@ -11,6 +11,10 @@ import { startFlow } from './network.ts'
 type ReceiveArguments<T> = Parameters<typeof comet.receive<T>>
 void (['rating', { timeout: 1_000 }] satisfies ReceiveArguments<number>)
 
+/**
+ * Helpers for the workflows' bodies. `post('held')` is answered after `release()`, and
+ * `post('never')` never. `undoing` runs `work`, and if that throws, runs `undo` as a cleanup.
+ */
 const POST = `const post = (path, signal) => fetch('https://out.test/' + path, { method: 'POST', signal })
   const delay = (ms) => new Promise((done) => setTimeout(done, ms))
   const undoing = async (undo, work = () => comet.sleep('1d')) => {
@@ -129,6 +133,7 @@ test('a run ends with its function and its cleanups, and its status says what we
 
 test('a refund is made after a cancellation, or the status tells', async (t) => {
   const refund = `() => log.add('refund')`
+  // The outcomes: the refund was made, or the status reports that the cleanup was given up.
   const [refunded, told] = ['cancelled refund clean', 'cancelled CLEANUP_ABANDONED']
   const cases: Record<string, [body: string, outcome: string]> = {
     helper: [

@@ -7,6 +7,9 @@ import {
 } from '../../../packages/measuring/testing/src/index.ts'
 import { codeWithPackages } from '../../support/class-code.ts'
 
+/**
+ * Uses the package in the way that `task` names, and returns the model's text or the error's name.
+ */
 const AGENT = await codeWithPackages(`import OpenAI from 'openai'
 const openai = new OpenAI({ apiKey: 'at the node' })
 export default async function agent(task: string) {
@@ -74,6 +77,8 @@ test('openai retries by itself, times out, uploads and collects a stream', async
   for (const task of ['greet', 'upload', 'helper', 'hang'])
     results.push(await runOf(task).run(task))
   assert.deepEqual(results, ['héllo', 'rows', 'ab', 'APIConnectionTimeoutError'])
+  // Two for `greet`, whose first gets a 429, one each for `upload` and `helper`, and three for
+  // `hang`.
   assert.equal(requests.length, 7)
   assert.deepEqual(
     requests.slice(4).map(({ signal }) => signal.aborted),

@@ -63,6 +63,7 @@ export default async function flow(input?: unknown) {
   return { network, node, runOf: (id = 'a') => node.workflow('flow', id) }
 }
 
+/** How the workflow's `failure(step)` reports an error. */
 type Failure = [isRefusal: boolean, code: string, message: string]
 
 function assertFailures(
@@ -201,6 +202,8 @@ test('a server that is down, slow, wrongly signed or something else fails the st
     [false, 'STEP_FAILED', /attempt 1: the response is not from serveSteps\(\): 200/],
     [false, 'DESTINATION_UNKNOWN', /attempt 1/]
   ])
+  // The node itself tries a request seven times if its connection fails, in each of the two
+  // attempts.
   assert.deepEqual(requests, { down: 14, slow: 2, unsigned: 1, wrong: 1, proxy: 2, other: 1 })
 })
 

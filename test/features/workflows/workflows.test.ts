@@ -12,6 +12,7 @@ import { forReleaseIf } from '../../support/release.ts'
 
 const IMPORT = "import { comet, Refusal } from 'halley-dht/object'\n"
 
+/** The class that the runs call. Its lines show which calls have taken effect, and how often. */
 const LEDGER = await classCode(`${IMPORT}
 export default class Ledger {
   static senders = { secret: ['flow'], other: ['another'] }
@@ -39,6 +40,10 @@ export default async function flow(input) {
   ${body}
 }`)
 
+/**
+ * Deploys the workflow `flow` with this body, and `more` declarations in front of it. `run` is its
+ * run `one`, which is not started yet. `reaches` waits until that run has a state.
+ */
 async function start(t: TestContext, body: string, more = '', options: TestNetworkOptions = {}) {
   const network = await createTestNetwork({ nodes: 3, story: false, ...options })
   t.after(network.close)
@@ -139,6 +144,7 @@ test('time and chance repeat in every replay, and log lines do not', async (t) =
   )
   const [seen, weak] = (await run.run(null)) as [string[], string]
   assert.deepEqual([seen, weak], [await ledger.all(), 'undefined'])
+  // Five rounds with three random values each, all different.
   assert.equal(new Set(seen.flatMap((line) => line.split(',').slice(2))).size, 15)
   assert.equal(network.ordered.logs('flow/one').length, 5)
 })
@@ -284,6 +290,7 @@ for (const calls of [200, 1_000])
         await network.advance('5s')
         other.restart()
       }
+      // Each of the ten ledgers answers with 1, 2, … `each`, and the run adds all answers up.
       const each = calls / 10
       assert.equal(await run.result(), (10 * each * (each + 1)) / 2)
       assert.equal(((await node.object<Ledger>('ledger', 'l3').all()) as unknown[]).length, each)
@@ -304,6 +311,7 @@ test('a journal that is too large for one event is replayed in several', async (
   await reaches('waiting')
   await network.advance('1h')
   assert.equal(await run.result(), 3_600_000)
+  // The start, the 60 calls, and the sleep.
   assert.equal((await run.journal()).length, 62)
 })
 
