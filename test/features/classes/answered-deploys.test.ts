@@ -37,6 +37,7 @@ async function deployAll({ classes }: TestNode, edition: number): Promise<void> 
   await Promise.all(all.map(([name, code]) => classes.deploy(name, { code })))
 }
 
+/** The edition that a node runs of the workflow, the ordered class, and the always-writable one. */
 const editionsAt = (node: TestNode, id: string) =>
   Promise.all([
     node.workflow('price', id).run(),
@@ -78,6 +79,7 @@ test('a deploy waits only for nodes that are away, and a watch at one outlasts i
   assert.ok((await timeOf(1)) < 100)
   network.partition([late])
   await network.advance('10s')
+  // The deploy waits until the absent node's lease on the catalog, of three seconds, has run out.
   assert.equal(Math.floor((await timeOf(2)) / 1_000), 3)
   const watch = late.classes.watch('counter', 'a', 'edition')
   assert.equal((await watch.next()).value?.error?.code, 'NO_MAJORITY')

@@ -24,6 +24,7 @@ interface Journal {
   addLater(entry: string): void
 }
 
+/** `add` changes the cache and the rows alike, and then fails if it is given a `flaw`. */
 const JOURNAL = `import { comet, Refusal } from 'halley-dht/object'
 const stored = () => comet.rows.list({ limit: 1000 }).map(({ value }) => value)
 const cache = () => comet.cached('journal', () => ({ entries: stored(), load: Math.random() }))

@@ -27,6 +27,9 @@ type Call = readonly [method: string, args?: Value[], options?: CallOptions]
 
 const as = (user: string): Call => ['add', [], { actAs: { user } }]
 
+/**
+ * Calls that succeed, between calls that fail in different ways, and one that deletes the instance.
+ */
 const MIXED: readonly Call[] = [
   as('ann'),
   ['fresh'],

@@ -1,4 +1,7 @@
-// Classes in simulated networks of five nodes, of which three hold each instance.
+// Tests the life of a class: how instances are created, upgraded, rolled out, watched and removed.
+// Most tests use a simulated network of five nodes, of which three hold each instance. An "edition"
+// is the number that a test's code returns, and a "version" the number that the deploy gives that
+// code.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { sha256, stubOf } from '@halley/model'
@@ -20,12 +23,14 @@ const counter = (node: Pick<TestNode, 'object'> | undefined, id = 'c') =>
   node!.object<Counter>('counter', id)
 const ids = (count: number) => Array.from({ length: count }, (_, at) => `c${at}`)
 
+/** Waits until the background pass over idle instances, the sweep, has ended for every class. */
 function untilSwept(network: TestNetwork, node = network.nodes[0]!): Promise<void> {
   return network.until(async () =>
     (await node.classes.list()).every(({ state }) => state === 'current')
   )
 }
 
+/** The number of instances of `counter`, by version. */
 async function countsOf(node: TestNode): Promise<Record<number, number>> {
   const { versions } = await node.classes.status('counter')
   return Object.fromEntries(versions.map(({ version, instances }) => [version, instances]))
@@ -95,6 +100,7 @@ for (const { kind, members, placement } of KINDS) {
       2,
       'upgrades = 0\n onUpgrade() { this.count *= 10; this.upgrades++ }\n seen() { return this.upgrades }'
     )
+    // The upgrade turns 5 into 50 before the call adds one.
     assert.equal(await counter(c, 'c39').add(), 51)
     await untilSwept(network)
     assert.deepEqual(await countsOf(a), { 1: 0, 2: 40 })
@@ -359,6 +365,7 @@ test('a visitor creates instances at a limited rate, and keeps using those that 
     classes.call('counter', id, method, [], { isVisitor: true, address })
   const all = await Promise.allSettled(ids(120).map((id) => call(id)))
   const refused = all.flatMap((one) => (one.status === 'rejected' ? one.reason.code : []))
+  // One address may create a burst of 100 instances.
   assert.deepEqual(refused, Array(20).fill('TOO_MANY_INSTANCES'))
   assert.equal((await classes.status('counter')).instances, 100)
   assert.equal(
@@ -436,6 +443,7 @@ test('versions that no instance has are dropped beyond the last ten', async () =
   }
   assert.deepEqual(
     Object.keys(await countsOf(node)).map(Number),
+    // Version 2 stays, because its instance refuses every upgrade.
     [2, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14]
   )
   assert.equal(await counter(network.nodes[1]).add(), 14)

@@ -13,6 +13,7 @@ const codeOf = (members: string) => classCode(`export default class Shop { ${mem
 
 test('each surprising edit has its warning, and an ordinary one has none', async () => {
   const effects = `comet.setTimer('sweep', { every: '1h' }); comet.rows.put('a', 1); comet.send('shop/b').hello()`
+  // Deployed in turn: the members, the public methods that are new, and the warnings.
   const edits = [
     ['n = 1; a() {}', [], /^$/],
     ['n = 1; m = 2; a() {} b() {} private c() {}', ['b'], /^$/],
@@ -95,6 +96,7 @@ test('a class under revision 1 keeps its DOMException until it is deployed again
   await classes.deploy('thrower', { code: code.replace(/^\/\/ halley rules: .*\n/m, '') })
   assert.equal(await thrower.number(), null)
   await classes.deploy('thrower', { code })
+  // The standard's numeric code for a `TimeoutError`.
   assert.equal(await thrower.number(), 23)
 })
 

@@ -7,6 +7,10 @@ import type { HalleyError } from 'halley'
 import { createTestNetwork } from '../../../packages/measuring/testing/src/index.ts'
 import { classCode } from '../../support/class-code.ts'
 
+/**
+ * Has a group of methods for each test. `VALUES` makes unusual values by name, and `give`, `keep`,
+ * `row`, `pass` and `post` put one into a reply, the state, a row, a message or a webhook.
+ */
 const SHOP = `import { comet, Refusal } from 'halley-dht/object'
 class Money { cents = 1; plus() {} }
 class Secret { #key = 1 }

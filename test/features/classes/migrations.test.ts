@@ -12,6 +12,11 @@ interface Shop {
   reminders(): number
 }
 
+/**
+ * A class with these migrations. `fill` stores orders as rows, the order number n with n euros.
+ * `census` tells whether any is left (`old`), how many have moved, and which migrations are
+ * pending.
+ */
 const shop = (migrations?: string, more = '') =>
   classCode(`import { comet, migrations } from 'halley-dht/object'
   export default class Shop {
@@ -34,6 +39,9 @@ const MOVE = `cents: { prefix: 'order/', each({ key, value }, shop) {
   shop.seen += value.euros
 } }`
 
+/**
+ * 0 + 1 + … + (count - 1): the value of `seen` after `MOVE` has taken that many orders once each.
+ */
 const sumBelow = (count: number) => (count * (count - 1)) / 2
 
 async function filled(t: TestContext, count: number, padding = 0) {
@@ -101,6 +109,7 @@ test('a migration that throws waits for the fix, and the timers of the class go 
   await node.classes.deploy('shop', { code: await shop(faulty, timers) })
   await instance.remind()
   await network.advance('20s')
+  // Three batches of 200 rows have committed. The fourth has the row 700, and fails as a whole.
   assert.deepEqual([(await instance.census()).seen, await instance.reminders()], [sumBelow(600), 1])
   assert.equal((await node.classes.status('shop')).failingTimers[0]?.name, 'halley:migration')
   assert.deepEqual((await node.classes.list())[0]?.migrating, { instances: 1, failing: 1 })
@@ -118,6 +127,7 @@ test('a rollback stops a migration, and it continues when it returns', async (t)
   const { network, node, instance } = await filled(t, 1_000)
   const counting = 'count: { each(_, shop) { shop.seen++ } }'
   await node.classes.deploy('shop', { code: await shop(counting) })
+  // Only the first batch of 200 rows has run.
   assert.equal((await instance.census()).seen, 200)
   assert.match(
     (await node.classes.rollback('shop')).warnings?.join() ?? '',
@@ -192,6 +202,10 @@ interface PriceList {
   prices(): number[]
 }
 
+/**
+ * Deploys `first`, and stores the prices 1, 2 and 3. `settled` reads them once the class is
+ * current.
+ */
 async function priced(t: TestContext, first: string) {
   const network = await createTestNetwork({ nodes: 1, n: 1, r: 1, w: 1, story: false })
   t.after(() => network.close())

@@ -58,6 +58,7 @@ test('a deploy reaches all nodes, also one that was down, and an export restores
   for (const { key, versions } of await exportOf(from.ordered))
     await to.ordered.import(key, versions)
   for (const { key, versions } of await exportOf(from)) await to.import(key, versions)
+  // Each of the four nodes had added one before the export.
   for (const name of ['counter', 'merging'])
     assert.deepEqual([await counter(to, name).add(), await counter(to, name).edition()], [5, 2])
 })

@@ -165,6 +165,7 @@ test('a damaged row without another copy fails the events that read it, until it
   assert.deepEqual(page.unread, ['log'])
   await ordered.put('log', { value: { key: 'precious', value: 'new' }, update: true })
   assert.equal((await ordered.get('log', { payload: 'precious' })).value, 'new')
+  // The 600 rows of `applyPrecious`, and the precious one.
   assert.equal((await ordered.rows('log')).count, 601)
 })
 
@@ -186,6 +187,7 @@ test('imported rows may use the room of those that they replace, and leave nothi
     }
   }
   await create(node)
+  // 14 parts take 700 KB of the node's 1 MB, so only a replacement or a small object fits as well.
   for (const series of ['first', 'second']) await importRows('log', series, 14)
   await assert.rejects(importRows('other', 'third', 14), { code: 'STORAGE_EXCEEDED' })
   await importRows('small', 'fourth', 4)

@@ -9,6 +9,7 @@ import type Org from './org.ts'
 import type Project from './project.ts'
 import { CODE, start, startWithLoneOrg } from './world.ts'
 
+/** What `state()` returns for a project that no call has changed. */
 const UNCHANGED = { count: 0, notes: [], rows: 0, cached: 0 }
 
 test('a call is a transaction across its read', async () => {
@@ -34,6 +35,7 @@ test('a call is a transaction across its read', async () => {
       .catch(() => 0),
     project().add('b')
   ]
+  // `add` stores two rows and returns the number of rows. The refused call leaves none.
   assert.deepEqual(await Promise.all(calls), [2, 0, 4])
   await network.advance('2s')
   const texts = ['1 before a', '1 past a', '2 before b', '2 past b']

@@ -37,6 +37,7 @@ export default class Project extends Room<{ added: string }> {
     return Promise.all(Array.from({ length: times }, () => org[method]?.()))
   }
 
+  /** Does not await its check, on purpose. */
   static async careless(org: string) {
     comet.object<Org>('org', org).check(comet.caller.user ?? '')
     return (await query(Project, 'byOrg', { where: { org } })).items.length
@@ -124,6 +125,7 @@ export default class Project extends Room<{ added: string }> {
     return this.read(name, id, method, ...args).catch(({ code, message }) => ({ code, message }))
   }
 
+  /** Does not await its check. With `isMeant`, it says so with `void`. */
   careless(isMeant: boolean) {
     const org = comet.object<Org>('org', this.org)
     if (isMeant) void org.check(comet.caller.user ?? '')
@@ -136,6 +138,7 @@ export default class Project extends Room<{ added: string }> {
     return Promise.race([org.isMember(user), org.check(user)])
   }
 
+  /** Reads `times` different organizations, in turn or all at once. */
   async many(times: number, isSequential: boolean) {
     this.count++
     const read = (at: number) => comet.object<Org>('org', `o${at}`).isMember('ann')
