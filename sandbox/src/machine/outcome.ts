@@ -28,7 +28,8 @@ export const SANDBOX_ERRORS = {
   },
   STEPS_EXCEEDED: {
     means:
-      'built-in functions did more work for a handler than its limit allows; details: limit, used, allowed'
+      'built-in functions did more work for a handler than its limit allows; details: limit, used, allowed',
+    advice: 'Work on less data in one event.'
   },
   MEMORY_EXCEEDED: {
     means:
@@ -37,7 +38,8 @@ export const SANDBOX_ERRORS = {
   },
   STACK_EXCEEDED: {
     means:
-      'functions of the object called each other too deeply; details: limit, used, allowed (bytes)'
+      'functions of the object called each other too deeply; details: limit, used, allowed (bytes)',
+    advice: 'Use a loop instead of the recursion.'
   },
   STATE_TOO_LARGE: {
     means:
@@ -52,7 +54,8 @@ export const SANDBOX_ERRORS = {
   },
   CODE_INVALID: {
     means:
-      'the code does not load: it is not a module whose default export is a plain object, or it is too large, or it cannot take over a value that is not an object; details: line, column'
+      'the code does not load: it is not a module whose default export is a plain object, or it is too large, or it cannot take over a value that is not an object; details: line, column',
+    advice: 'Correct the object. `halley try FILE` shows the same error.'
   },
   VALUE_INVALID: {
     means:

@@ -33,7 +33,8 @@ export const LIBRARY_ERRORS = {
   },
   PLACEMENT_MISMATCH: {
     means:
-      'the data folder belongs to a member of a ring, or to a ring with another number of partitions'
+      'the data folder belongs to a member of a ring, or to a ring with another number of partitions',
+    advice: 'Start the node with the placement that it had, or with another folder.'
   },
   NODE_EXPOSED: {
     means:
@@ -63,7 +64,8 @@ export const LIBRARY_ERRORS = {
     means: 'an option in [`tuning`](tuning.md) is unknown or out of bounds'
   },
   OPERATOR_KEY_INVALID: {
-    means: 'a key is not an operator key'
+    means: 'a key is not an operator key',
+    advice: '`halley keygen FILE` makes one, and prints the public key.'
   },
   CLASS_UNKNOWN: {
     means: 'no class has this name, or it has no such version',
@@ -75,10 +77,12 @@ export const LIBRARY_ERRORS = {
     advice: 'Name the key with `--owner-key`, or use the creator’s node.'
   },
   RELEASE_UNKNOWN: {
-    means: 'there is no earlier release, or the cluster has lost a file of a page'
+    means: 'there is no earlier release, or the cluster has lost a file of a page',
+    advice: '`halley rollback --list` shows the releases. `halley deploy` uploads what is missing.'
   },
   METHOD_UNKNOWN: {
-    means: 'the class has no public method of this name'
+    means: 'the class has no public method of this name',
+    advice: '`halley class status NAME` lists its methods.'
   },
   ARGUMENTS_INVALID: {
     means: 'the arguments do not fit the parameters of the method, which did not run',
@@ -142,10 +146,12 @@ export const LIBRARY_ERRORS = {
     advice: 'Let a long loop call [`comet.restart`](../build/workflows.md#runs-without-end).'
   },
   SIGNALS_FULL: {
-    means: 'too many signals are waiting for the run to receive them'
+    means: 'too many signals are waiting for the run to receive them',
+    advice: 'Send it again when the run has caught up.'
   },
   STEPS_PENDING: {
-    means: 'a run waits for too many steps at once, or too many runs wait for one'
+    means: 'a run waits for too many steps at once, or too many runs wait for one',
+    advice: 'Start the steps in batches, and await each batch.'
   },
   CODE_TOO_LARGE: {
     means: 'the code of the object is larger than the limit; details: used, allowed (bytes)',

@@ -20,10 +20,12 @@ export const CALL_ERRORS = {
     advice: 'Use `this` and `comet.deleteSelf()` instead.'
   },
   OWN_NODE: {
-    means: 'the call names the node that runs the handler; the other nodes still answer'
+    means: 'the call names the node that runs the handler; the other nodes still answer',
+    advice: 'Read this replica’s data from `local`.'
   },
   NODE_FOREIGN: {
-    means: 'the call names a node that is not responsible for the object'
+    means: 'the call names a node that is not responsible for the object',
+    advice: 'Name nodes that `comet.lookup()` returns.'
   },
   NODES_INVALID: {
     means: 'the call names more nodes than may be asked at a time'
@@ -57,7 +59,8 @@ export const CALL_ERRORS = {
   },
   SELECTION_INVALID: {
     means:
-      '`selectReplicas` returned something other than neighbors that it was given, or changed more than `local`; nothing changes'
+      '`selectReplicas` returned something other than neighbors that it was given, or changed more than `local`; nothing changes',
+    advice: 'Return an array of them, each as it was given or by its id.'
   },
   SENDER_REFUSED: {
     means: 'for `onAnswer`: the receiver takes no messages, or not this one from this sender',

@@ -81,10 +81,12 @@ export const STORAGE_ERRORS = {
     means: 'another process uses the folder of a node or of a backup; details: pid, if it is known'
   },
   FOLDER_OF_ANOTHER_NODE: {
-    means: 'the data folder belongs to another node; details: owner, expected'
+    means: 'the data folder belongs to another node; details: owner, expected',
+    advice: 'Put back the `identity.key` that belongs to it, or name another folder.'
   },
   FOREIGN_LOG: {
-    means: '`halley.log` in the data folder does not belong to its database; details: log'
+    means: '`halley.log` in the data folder does not belong to its database; details: log',
+    advice: 'Put back the log that belongs to the database, or remove this one.'
   },
   OPEN_FAILED: {
     means: 'the database cannot be opened'

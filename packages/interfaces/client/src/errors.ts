@@ -13,7 +13,8 @@ export const CLIENT_ERRORS = {
     advice: 'Check `nodes`, and that no proxy changes the responses.'
   },
   CRYPTO_MISSING: {
-    means: 'the page is on plain HTTP, where browsers do not encrypt or decrypt private values'
+    means: 'the page is on plain HTTP, where browsers do not encrypt or decrypt private values',
+    advice: 'Serve the page over HTTPS, or from localhost.'
   },
   DECRYPTION_FAILED: {
     means:

@@ -9,7 +9,8 @@ export const SOURCE_ERRORS = {
   },
   CODE_INVALID: {
     means:
-      'the file is not text, has a syntax error, imports what cannot be bundled, or has a class that cannot be stored; details: file, line, column'
+      'the file is not text, has a syntax error, imports what cannot be bundled, or has a class that cannot be stored; details: file, line, column',
+    advice: 'Correct the object. `halley try FILE` shows the same error.'
   }
 } as const
 

@@ -42,7 +42,8 @@ export const FAILURES = {
     advice: 'If it persists, add nodes or spread the load over more objects.'
   },
   STOPPING: {
-    means: 'the node is shutting down, or is leaving the ring'
+    means: 'the node is shutting down, or is leaving the ring',
+    advice: 'Ask another node.'
   },
   STORAGE_FAILED: {
     means:
@@ -81,7 +82,8 @@ export const FAILURES = {
   },
   READ_UNSUPPORTED: {
     means:
-      'a constructor, an upgrade or a migration [reads another instance](../build/reads.md), one of the two classes is always-writable, or the cluster is open'
+      'a constructor, an upgrade or a migration [reads another instance](../build/reads.md), one of the two classes is always-writable, or the cluster is open',
+    advice: 'The message says which. Read in a method of an ordered class, in a private cluster.'
   },
   INSTANCE_UNREACHABLE: {
     means:
@@ -94,20 +96,25 @@ export const FAILURES = {
   },
   // rooms
   NOT_A_ROOM: {
-    means: 'the class does not extend `Room`, so its instances cannot be joined'
+    means: 'the class does not extend `Room`, so its instances cannot be joined',
+    advice: 'Extend `Room` from `halley-dht/object`, and deploy the class again.'
   },
   ROOM_FULL: {
     means: 'the room has as many connections as its class allows',
     advice: 'Join another instance, or raise `maxConnections` in `static roomOptions`.'
   },
   NOT_JOINED: {
-    means: 'the connection has left its room, or was lost; a call that fails with this has not run'
+    means: 'the connection has left its room, or was lost; a call that fails with this has not run',
+    advice: 'Make the call again when the status of the room is `joined`.'
   },
   DISCONNECTED: {
-    means: 'the class has ended the connection, or its instance was deleted'
+    means: 'the class has ended the connection, or its instance was deleted',
+    advice:
+      'The message is the one that the class has given. The client does not join again by itself.'
   },
   ROOMS_UNSUPPORTED: {
     means: 'the node was assembled without rooms',
+    advice: 'Use a node that `createNode` or the command line has started.',
     isInternal: true
   },
   // ordered objects
@@ -125,20 +132,24 @@ export const FAILURES = {
   },
   ORDERED_UNSUPPORTED: {
     means:
-      'an ordered object uses `local`, calls to other objects, its own N, R and W, chosen copies, or a timer at each replica'
+      'an ordered object uses `local`, calls to other objects, its own N, R and W, chosen copies, or a timer at each replica',
+    advice: 'The message names the alternative. Or keep the object among the always-writable ones.'
   },
   ROWS_UNAVAILABLE: {
-    means: 'a handler of an always-writable object uses `comet.rows`'
+    means: 'a handler of an always-writable object uses `comet.rows`',
+    advice: 'Deploy it with `--ordered`, or as a class that is ordered.'
   },
   ROW_TOO_LARGE: {
-    means: 'the value of a row takes more than 64 KiB'
+    means: 'the value of a row takes more than 64 KiB',
+    advice: 'Split it into several rows.'
   },
   ROWS_EXCEEDED: {
     means: 'a handler read or wrote more rows than the limit allows',
     advice: 'Work a page at a time, and continue in another call or in a timer.'
   },
   ROWS_FULL: {
-    means: 'the rows of an object would take more than 1 GiB; details: used, allowed (bytes)'
+    means: 'the rows of an object would take more than 1 GiB; details: used, allowed (bytes)',
+    advice: 'Delete rows, or spread them over several objects.'
   },
   // indexes
   INDEX_UNKNOWN: {
@@ -166,6 +177,7 @@ export const FAILURES = {
   },
   INDEX_UNSUPPORTED: {
     means: 'the node was assembled without indexes',
+    advice: 'Use a node that `createNode` or the command line has started.',
     isInternal: true
   },
   // messages and webhooks
@@ -173,7 +185,8 @@ export const FAILURES = {
     means: 'a handler gave `comet.send` or `comet.webhook` something that cannot be sent'
   },
   OUTBOX_UNSUPPORTED: {
-    means: 'an always-writable object sent a message or a webhook, or was sent a message'
+    means: 'an always-writable object sent a message or a webhook, or was sent a message',
+    advice: 'Make the object or its class ordered.'
   },
   OUTBOX_FULL: {
     means:
@@ -197,7 +210,8 @@ export const FAILURES = {
     advice: 'To retire a node of the overlay, run it with `--leave-on-stop` and stop it.'
   },
   MEMBER_UNKNOWN: {
-    means: 'the ring has no such member, or it has left already'
+    means: 'the ring has no such member, or it has left already',
+    advice: '`halley ring` lists the members.'
   },
   LAST_MEMBER: {
     means:
@@ -221,7 +235,8 @@ export const FAILURES = {
       'Get the object, and send the context of that response with your write. For a plain value, combine the `siblings`, and put the result. For an object with code, send an update as its creator, or deploy an `onMerge`.'
   },
   PIN_MISMATCH: {
-    means: 'the object’s code does not match the pin, and no handler ran; details: pin, found'
+    means: 'the object’s code does not match the pin, and no handler ran; details: pin, found',
+    advice: 'Look at the new code (`halley source KEY`), then use its hash as the pin.'
   },
   OWNER_MISMATCH: {
     means:
@@ -229,7 +244,8 @@ export const FAILURES = {
     advice: 'The object may have changed hands, or a stranger may have taken its key.'
   },
   PRECONDITION_FAILED: {
-    means: 'a condition of the request does not hold, and nothing was written; details: found'
+    means: 'a condition of the request does not hold, and nothing was written; details: found',
+    advice: 'Get the object again, and decide from its current state.'
   },
   SIBLINGS_FULL: {
     means:
@@ -249,7 +265,8 @@ export const FAILURES = {
     advice: 'If it persists, get the object and use the new context.'
   },
   CHAIN_TIMEOUT: {
-    means: 'a handler kept calling other nodes after its time limit'
+    means: 'a handler kept calling other nodes after its time limit',
+    advice: 'Make fewer calls in one event.'
   },
   BUDGET_EXCEEDED: {
     means:
@@ -316,7 +333,8 @@ export const FAILURES = {
   },
   STATE_NOT_REPLICAS: {
     means:
-      "`onTimer` of a timer with `on: 'replica'` changed the object; it may change only `local`"
+      "`onTimer` of a timer with `on: 'replica'` changed the object; it may change only `local`",
+    advice: "Change `local`, or use a timer with `on: 'primary'`."
   },
   SIGNATURE_INVALID: {
     means:

@@ -11,7 +11,8 @@ export const STEP_ERRORS = {
     retry: true
   },
   STEP_UNKNOWN: {
-    means: 'the server of steps has no function of this name'
+    means: 'the server of steps has no function of this name',
+    advice: 'Deploy the server before the workflow that needs it.'
   },
   STEP_UNVERIFIED: {
     means: 'the server of steps has refused a request whose signature is missing, wrong or too old',

@@ -14,7 +14,8 @@ export const GATEWAY_ERRORS = {
     advice: 'A key in a path must be percent-encoded.'
   },
   TRACKER_ABSENT: {
-    means: 'the node is not a BitTorrent gateway'
+    means: 'the node is not a BitTorrent gateway',
+    advice: 'Ask a node that was started with `--tracker` or `--bittorrent`.'
   },
   HOST_FOREIGN: {
     means:
@@ -32,23 +33,27 @@ export const GATEWAY_ERRORS = {
       'Commands take the token from `--token` or `HALLEY_TOKEN`. Removing a token or lowering its scope ends the watches, waiting requests and WebSockets that it no longer allows, but writes in flight are answered.'
   },
   RIGHT_MISSING: {
-    means: 'the token does not allow this request; details: right, needed'
+    means: 'the token does not allow this request; details: right, needed',
+    advice: 'Use a token with the scope in `needed`.'
   },
   ADMIN_ONLY: {
-    means: 'the node was started with `--http-admin`, and serves this request only there'
+    means: 'the node was started with `--http-admin`, and serves this request only there',
+    advice: 'Use the address given with `--http-admin`.'
   },
   CONNECTIONS_FULL: {
     means: 'too many clients are connected to the node; details: allowed, retryAfterMs',
     advice: 'Reuse connections, or raise `--http-connections`.'
   },
   ROOMS_EXCEEDED: {
-    means: 'the client has joined as many rooms as one WebSocket may; details: allowed'
+    means: 'the client has joined as many rooms as one WebSocket may; details: allowed',
+    advice: 'Leave the rooms that you no longer need, or use a second client.'
   },
   METHOD_NOT_ALLOWED: {
     means: 'the path takes other methods; details: allowed'
   },
   URL_INVALID: {
-    means: 'the path or the query has a malformed percent-encoding'
+    means: 'the path or the query has a malformed percent-encoding',
+    advice: 'Encode the key with `encodeURIComponent`, or your language’s equivalent.'
   },
   JSON_INVALID: {
     means:
@@ -59,10 +64,12 @@ export const GATEWAY_ERRORS = {
     advice: 'Send `Content-Type: application/json`, or `text/javascript` for code.'
   },
   BODY_TOO_LARGE: {
-    means: 'the body is larger than its route accepts; details: allowed (bytes)'
+    means: 'the body is larger than its route accepts; details: allowed (bytes)',
+    advice: 'Split the value over several objects, or the arguments over several calls.'
   },
   KEY_TOO_LARGE: {
-    means: 'the key is longer than the limit; details: used, allowed (bytes)'
+    means: 'the key is longer than the limit; details: used, allowed (bytes)',
+    advice: 'Use a shorter key, such as a hash of the long one.'
   },
   HEADERS_TOO_LARGE: {
     means:
