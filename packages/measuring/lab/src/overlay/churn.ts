@@ -47,6 +47,8 @@ export function createChurn(churn: Settings['churn'], nodes: number, prng: Prng)
           isOnline: true,
           left: Number.POSITIVE_INFINITY
         }))
+      // A node is online for stay / (stay + away) of the time. So it takes nodes × (1 + away /
+      // stay) nodes in all to have `nodes` online on average.
       const stay = meanOf(session, prng)
       const away = absence === undefined ? 0 : meanOf(absence, prng)
       return Array.from({ length: Math.round(nodes * (1 + away / stay)) }, (_, node) => {
@@ -66,6 +68,10 @@ export function hasSteadyState(churn: Settings['churn'], nodes: number): boolean
   return session === undefined || Number.isFinite(session.mean + (absence?.mean ?? 0))
 }
 
+/**
+ * The distributions of sessions and absences. A `rate` of departures per second replaces the
+ * sessions by exponential ones, whose mean is `nodes / rate` seconds.
+ */
 function drawsOf({ rate, sessions, absences }: Settings['churn'], nodes: number) {
   const session = createDraw(
     rate === undefined
@@ -85,6 +91,8 @@ export function createDraw({
 }: Distribution): Draw | undefined {
   if (distribution === 'none') return undefined
   const standard = STANDARD[distribution](shape)
+  // The factor for the standard distribution: `scale`, or else the one that gives it the requested
+  // mean or median.
   const length =
     scale ?? (mean === undefined ? (median as number) / standard.median : mean / standard.mean)
   return Object.assign((prng: Prng) => length * standard.draw(prng), {

@@ -135,6 +135,8 @@ function checkQuotes({ line, cells }: Row, start: Start): void {
 
 /** Finds the line with which the table begins, and its separator. @throws TableError */
 function findStart(text: string, { isHeader, isRow, advice }: Shape): Start {
+  // Whether the cells are a row. A semicolon or a tab within the first two shows that the line was
+  // split at the wrong separator.
   const fits = (cells: Cells) =>
     !isComment({ cells }) && !/[;\t]/.test(cells.slice(0, 2).join()) && isRow(cells)
   const header = findHeader(text, (cells) => !isComment({ cells }) && isHeader(cells))
@@ -225,6 +227,7 @@ export function unitOf(word: string): number | undefined {
 export function checkTitles({ titles }: DataTable, unitMs: number, example: string): void {
   for (const [at, title] of titles.entries()) {
     const words = title.match(UNIT_IN_TITLE) ?? []
+    // `US` is taken for the country, and not for microseconds.
     const word = words.find((one) => one !== 'US' && (unitOf(one) ?? unitMs) !== unitMs)
     if (word !== undefined)
       throw new TableError(
@@ -253,6 +256,8 @@ export function isQuantity(cell = ''): boolean {
  * @param cells all cells that the function will be given. They are scanned for the decimal mark
  */
 export function timeReader({ start }: DataTable, cells: IteratorObject<string>) {
+  // `learn` returns true once a cell has shown whether the decimal mark is a point or a comma,
+  // which ends the scan.
   const numbers = numberColumn(start.separator)
   cells.some(
     (cell) =>

@@ -94,6 +94,9 @@ export class SortedIds implements IdSet {
 
   between(from: number, to: number): SortedIds {
     const part = new SortedIds(this.#geometry)
+    // An ordinary range stays as it is, so that it may end at SPACE. Any other is wrapped onto the
+    // circle. If it then passes 0, it consists of the list's beginning and its end, which are
+    // copied.
     const [start, end] =
       from >= 0 && to <= SPACE && from <= to ? [from, to] : [onCircle(from), onCircle(to)]
     const [first, last] = [this.rankOf(start), this.rankOf(end)]

@@ -54,6 +54,8 @@ export class Judge {
       if (distance > farthest) farthest = distance
     }
     if (lookup.nearest === undefined) return
+    // In Chord, the node after the key is responsible for it. A node exactly at the key (distance
+    // 0) is responsible itself, and needs no `owner`.
     if (this.#endsBefore && lookup.isRequest && nearest > 0)
       lookup.owner = this.#world.host(members.successor(lookup.key) as number)
     lookup.farthest = phase.workload.success === 'nearest' ? nearest : farthest
@@ -125,6 +127,7 @@ export class Judge {
     const isRecursive = mode === 'recursive' || at !== from
     const other = isRecursive ? at : answerer
     const { until } = this.#world.phase.workload
+    // How many one-way trips between the requester and `other` each value of `until` adds.
     const halfTrips = isRecursive
       ? { answer: 1, arrival: 0, reply: 1 }
       : { answer: 0, arrival: 1, reply: 2 }
@@ -248,6 +251,7 @@ export class Judge {
     const { key, object, origin, visited } = lookup
     if (!host.isOnline) return { cause: 'left' }
     const { replicas } = settings.overlay
+    // In Chord, the responsible nodes are the first `replicas` members from the key on, clockwise.
     const isResponsible = this.#endsBefore
       ? (members.rankOf(host.id) - members.rankOf(key) + members.size) % members.size < replicas
       : this.#responsible(lookup).includes(host.id)

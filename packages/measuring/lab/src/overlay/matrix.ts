@@ -106,6 +106,7 @@ function tooManyHosts({ line }: Row): TableError {
   return new TableError(line, `there are too many hosts; allowed are ${MAX_HOSTS}`)
 }
 
+/** The number of cells, without the empty ones at the end. */
 function widthOf({ cells }: Row): number {
   return cells.findLastIndex(Boolean) + 1
 }
@@ -129,6 +130,7 @@ export function readMatrix(
       measured[from * size + to] as number,
       measured[to * size + from] as number
     ]
+    // A direction that was not measured is 0, so the sum is then the other one.
     return there > 0 && back > 0 ? (there + back) / 2 : there + back
   }
   const rtt = new Float32Array(size * size)
@@ -216,6 +218,8 @@ function asMatrix(table: DataTable, format: Format): Measured | undefined {
   // A list of pairs has three columns. With more than three rows, that cannot be a matrix.
   if (width === 3 && table.rows.length > 3) return undefined
   const below = () => table.rows.values().drop(start.isHeader ? 0 : 1)
+  // The cells that may be names: `corner` is the top left one, `above` the rest of the first row,
+  // and `beside` the rest of the first column.
   const [corner = '', ...above] = start.cells.slice(0, width).map(hostOf)
   const beside = Array.from(below().take(MAX_HOSTS + 1), ({ cells }) => hostOf(cells[0]))
   const rowOf = new Map(above.map((name, at) => [name, at]))
@@ -276,6 +280,7 @@ function asMatrix(table: DataTable, format: Format): Measured | undefined {
   )
   const rtt = new Float32Array(size * size)
   for (const [at, row] of rows().map((row, at) => [at, row] as const)) {
+    // With names, the rows may be in another order than the columns.
     const from = hasBothNames ? (rowOf.get(beside[at] as string) as number) : at
     for (let to = 0; to < size; to++) rtt[from * size + to] = readCell(row, left + to, read)
   }

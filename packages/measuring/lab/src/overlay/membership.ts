@@ -108,6 +108,7 @@ export class Membership {
     const { beside } = this.#world.settings.adversaries
     for (const { key } of this.#world.objects.all)
       for (let step = 1, placed = 0; placed < beside; step++) {
+        // `key ^ step` is the id at the XOR distance `step` from the key.
         if (this.#world.isTaken(key ^ step)) continue
         placed++
         const sybil = this.#create(key ^ step)

@@ -32,6 +32,8 @@ export function observedSessions(
    * NAT contacts it.
    */
   const seen: number[] = []
+  // A node that cannot be dialled contacts the observer at its start, and then at `nextContact`.
+  // Probes reach it until `openUntil`, when its NAT mapping expires.
   const isDialled = from === 'inside' || !isBehindNat
   let nextContact = isDialled ? Number.POSITIVE_INFINITY : session.from
   let openUntil = Number.NEGATIVE_INFINITY

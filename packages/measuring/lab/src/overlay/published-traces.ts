@@ -194,6 +194,10 @@ interface Change {
   readonly step: 1 | -1
 }
 
+/**
+ * The periods in which at least one row says that the node is up, and none that it is down. `rows`
+ * counts the rows that are in force. All changes of one moment are applied before it is judged.
+ */
 function uptimesOf(node: string, changes: Change[]): Stay[] {
   const stays: Stay[] = []
   const rows = { up: 0, down: 0 }

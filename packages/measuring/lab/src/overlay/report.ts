@@ -69,6 +69,7 @@ export class Report {
     }
     // `known` counts the tables that list each node. It is reported only if all tables are filled.
     const hasAllTables = online.every(hasTable)
+    // `keys` is a node's share of the key space, relative to the `mean` share of all members.
     const living = members.list.subarray(0, members.size)
     const { replicas } = world.settings.overlay
     const shares = sharesIn(protocol.space, living, replicas)

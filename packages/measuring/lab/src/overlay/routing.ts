@@ -96,6 +96,10 @@ export class Routing implements Driver {
     this.#isWatching = false
   }
 
+  /**
+   * Ends a lookup that has timed out. It throws if the protocol seems never to end its lookups
+   * (`#hasEndedOwn`).
+   */
   #giveUp(lookup: LookupState): void {
     if (
       !this.#hasEndedOwn &&
@@ -130,9 +134,12 @@ export class Routing implements Driver {
     if (!from.isOnline) return
     lookup.ms = world.now - lookup.startedAt + this.#judge.finalHopMs(lookup)
     if (lookup.number >= 0) this.#judge.record(lookup)
+    // A get may leave cached copies. A put stores its object at the nodes that it has found, except
+    // if the protocol has carried it out itself and has declared no result.
     if (object !== undefined && lookup.purpose !== 'put') this.#cache(lookup, object)
     else if (object !== undefined && (lookup.mode !== 'own' || lookup.found !== undefined))
       world.objects.store(object, this.#judge.keepersOf(lookup))
+    // A lookup that has ended at another node takes half a round trip to return to its origin.
     if (at === from) return this.#deliver(lookup)
     world.at(world.now + world.roundTrip(at, from) / 2, () =>
       from.isOnline ? this.#deliver(lookup) : undefined
@@ -227,6 +234,10 @@ export class Routing implements Driver {
     return true
   }
 
+  /**
+   * A request has timed out. An iterative lookup continues on its path. A recursive one, which has
+   * no `path`, tries another contact if `overlay.detours` allows that, and otherwise ends.
+   */
   onStepTimeout({ lookup, from, to, path }: Step): void {
     if (!lookup.isRunning) return
     // The node that held the lookup has left, so the lookup is lost.
@@ -240,6 +251,10 @@ export class Routing implements Driver {
     else this.#finish(lookup)
   }
 
+  /**
+   * A request was answered with the nodes `named`, or a recursive lookup has arrived at its next
+   * node.
+   */
   onStep(step: Step, named: readonly number[]): void {
     const { lookup, to, depth, path } = step
     if (!lookup.isRunning) return
@@ -290,7 +305,8 @@ export class Routing implements Driver {
     const ids = [...listOf(first, 'lookup.iterate() was given')]
     if (via !== undefined) ids.push(via)
     for (let index = 0; index < ids.length; index++) {
-      // Deal the contacts out to the paths at random, in equal numbers.
+      // Deal the contacts out to the paths at random, in equal numbers. This is a Fisher-Yates
+      // shuffle that takes each id as soon as it is drawn.
       const other = paths > 1 ? index + this.world.random.upkeep.below(ids.length - index) : index
       const id = checked(ids[other], 'an id, but a lookup begins with it')
       ids[other] = ids[index] as number
@@ -319,6 +335,8 @@ export class Routing implements Driver {
     const { key } = lookup
     const { geometry } = this.world
     const accepted = listOf(from.peer.accept(lookup, named, to.id), 'accept() returned')
+    // `added` counts the new candidates, and `nearer` those that are nearer than the path's best so
+    // far.
     let [added, nearer] = [0, 0]
     for (let index = 0; index < accepted.length && path.isOpen; index++) {
       const id = checked(accepted[index], 'an id, but an answer names it')

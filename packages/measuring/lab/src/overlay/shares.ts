@@ -3,7 +3,10 @@
 // randomness.
 import { BITS, clockwise, firstFrom, SPACE, type Space } from './space.ts'
 
-/** Undefined for a user's distance function. */
+/**
+ * For each of the sorted positions, the share of all keys for which it is among the `count`
+ * nearest. Undefined for a user's distance function.
+ */
 export function sharesIn(space: Space, list: Int32Array, count: number): Float64Array | undefined {
   if (typeof space === 'function') return undefined
   return space === 'xor'
@@ -24,6 +27,7 @@ export function sharesByXor(list: Int32Array, count: number): Float64Array {
   // `wanted` of the subtree's nodes, list[from, to).
   const share = (from: number, to: number, bit: number, wanted: number, weight: number): void => {
     if (to - from <= wanted) return add(from, to, weight)
+    // The subtree's nodes share all bits above `bit`. `middle` is the first that has `bit` set.
     const prefix = (list[from] as number) >>> (bit + 1)
     const middle = Math.min(to, firstFrom(list, to, (2 * prefix + 1) * 2 ** bit))
     // One half has no nodes, so its keys map to the other half's nodes, in the same proportions as

@@ -191,6 +191,8 @@ export class Directory {
   }
 
   set(position: number, node: number): void {
+    // A slot takes two numbers, so this doubles the table when more than half of its slots are
+    // used.
     if (4 * ++this.#size > this.#places.length) {
       const before = this.#places
       this.#places = new Int32Array(2 * before.length).fill(-1)
@@ -209,6 +211,8 @@ export class Directory {
   /** The slot that has the position, or else the empty one that would take it. */
   #slotOf(position: number): number {
     const places = this.#places
+    // The length is a power of two, so the mask gives an even index: the start of a slot. The
+    // multiplication is Fibonacci hashing.
     const mask = places.length - 2
     let at = (Math.imul(position, 0x9e3779b1) >>> 7) & mask
     while (places[at] !== position && (places[at] as number) >= 0) at = (at + 2) & mask

@@ -114,6 +114,7 @@ function misfitOf(path: string, trace: Trace, levels: readonly Level[], measured
   const firstEnd = ends.reduce((least, end) => Math.min(least, end), Number.POSITIVE_INFINITY)
   if (ends.length < MIN_DEPARTURES || firstEnd < measured.to) return undefined
   const text = `In the trace ${path}, the first node leaves after ${showDuration(firstEnd)}, but ${run}. ${unit}`
+  // It is fatal if no node arrives during the run either.
   return { text, isFatal: levels[1]!.from >= measured.to }
 }
 
@@ -127,6 +128,8 @@ function skipAdvice(whole: Trace, measured: Session, given: number): string {
   const filledAt = levels.find(({ nodes }) => nodes >= Math.max(1, usual))!.from
   const ends = endsOf(whole).filter((end) => end > filledAt)
   const nextEnd = ends.length === 0 ? filledAt : ends.reduce((least, end) => Math.min(least, end))
+  // Skip until the trace has its usual size, or further, so that the next departure is no later
+  // than the middle of the measurement.
   const seconds = Math.ceil(Math.max(filledAt, nextEnd - (measured.from + measured.to) / 2) / 1_000)
   const rest = skipped(whole, 1_000 * seconds)
   const restLevels = levelsOf(rest)
@@ -144,7 +147,9 @@ function checkEnd(
   warn: DataLog['warn']
 ): void {
   const last = levels.at(-1)!
-  // Published traces end all sessions together, when their measurement ends.
+  // Published traces end all sessions together, when their measurement ends. Such a trace has to
+  // last until the end of the run. One that leaves nodes online has to last until the middle of the
+  // measurement.
   const quietUntil = last.nodes === 0 ? measured.to : (measured.from + measured.to) / 2
   if (last.from < quietUntil && endsOf(trace).length >= MIN_DEPARTURES)
     warn?.(

@@ -170,6 +170,8 @@ function columnsOf({ start: first }: DataTable): Columns {
       first.line,
       `'${first.cells.join(' ')}' is no session and no header; ${SHAPE.advice}`
     )
+  // If the start has a unit, the end or the duration needs one too. If the end has one, so must the
+  // start. Only a duration may have a unit on its own.
   const isUnitMissing =
     end.unitMs === undefined ? start.unitMs !== undefined : until && !start.unitMs
   if (isUnitMissing)
@@ -267,6 +269,8 @@ function withoutPauses(periods: readonly Period[]): readonly Period[] {
 function merged(periods: readonly Period[]): Session[] {
   const all: Period[] = []
   for (const period of periods.toSorted((a, b) => a.from - b.from)) {
+    // There are three cases. The period begins after the last one has ended. Or the last one is
+    // censored and was last seen earlier: it then ends when this period does. Or they overlap.
     const last = all.at(-1)
     if (last === undefined || period.from >= last.to) all.push(period)
     else if (period.from > last.seenUntil) all[all.length - 1] = { ...period, from: last.from }
@@ -321,6 +325,7 @@ function* doubtsOf(
     yield `'${similar[0]}' and '${similar[1]}' count as two nodes. If they are one, spell them alike.`
 }
 
+/** Whether a node has a censored session, and is seen to leave later on. */
 function leavesAfterOpenSession(periods: readonly Period[]): boolean {
   const opened = periods.reduce(
     (least, { from, to }) => (to === Infinity ? Math.min(least, from) : least),

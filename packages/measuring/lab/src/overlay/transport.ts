@@ -59,6 +59,7 @@ export abstract class Request implements Event {
       lookup !== undefined &&
       lookup.purpose !== 'join' &&
       lookup.purpose !== 'refresh'
+    // A request to a node that is not a contact first needs the round trips of a handshake.
     const trips =
       overlay.handshake > 0 && !this.isDatagram && !from.peer.contacts.has(to.id)
         ? 1 + overlay.handshake
@@ -104,6 +105,8 @@ export abstract class Request implements Event {
   /** Lets both ends learn of each other, and the sender of the round trip. */
   protected introduce(): void {
     const { world, from, to } = this
+    // The receiver does not learn of a sender that is leaving, that has sent a datagram, or that is
+    // behind NAT, unless `nat.listed` lets such nodes into tables.
     const { isFrozen } = world
     if (
       !isFrozen &&

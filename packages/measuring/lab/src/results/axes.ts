@@ -60,7 +60,8 @@ function rangeOf({ scale, from, to, isWhole }: Axis, values: readonly number[]):
   if (!Number.isFinite(low) || !Number.isFinite(high)) return scale === 'log' ? [1, 10] : [0, 1]
   if (scale === 'log') return low === high ? [low / 2, high * 2] : [low, high]
   if (low === high) return low === 0 ? [0, 1] : [Math.min(0, low), to ?? Math.max(0, high * 1.1)]
-  // The ends are round numbers, unless they are given.
+  // The ends are round numbers, unless they are given. The 1e-9, here and in `linearTicks`, keeps a
+  // rounding error from adding or losing a step.
   const step = stepOf(low, high, isWhole)
   return [from ?? Math.floor(low / step + 1e-9) * step, to ?? Math.ceil(high / step - 1e-9) * step]
 }
@@ -93,6 +94,7 @@ function geometricTicks(values: readonly number[]): number[] | undefined {
 }
 
 function logTicks(from: number, to: number): number[] {
+  // The wider the range, the fewer ticks each power of ten gets.
   const digits = to / from > 300 ? [1] : to / from > 60 ? [1, 3] : [1, 2, 5]
   const found: number[] = []
   for (let power = Math.floor(Math.log10(from)); 10 ** power <= to; power++)

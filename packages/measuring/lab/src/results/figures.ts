@@ -110,6 +110,8 @@ function draftOf(
  */
 function tunedFields(variants: readonly Variant[]): string[] {
   const values = variants.flatMap(({ swept }) => Object.entries(swept))
+  // The pattern matches a group, such as `n=3,r=2`, and figures that are no quantity, such as `1/2`
+  // or `3 rtt`.
   const tuned = values.filter(
     ([, value]) => quantityOf(value) !== undefined || /=|^[\d/. ]+(?:rtt)?$/.test(value)
   )
@@ -149,6 +151,8 @@ function againstSweep(
 ): Draft {
   const expect = experiment.expect.filter((one) => one.metric === metric)
   const means = variants.flatMap((variant) => estimateOf(variant, metric)?.mean ?? [])
+  // A metric that is the same in all variants is plotted only if the experiment expects a value of
+  // it, or lists its plots.
   const isWanted = expect.length > 0 || experiment.plots !== undefined
   if (new Set(means).size < (isWanted ? 1 : 2)) return undefined
   const { unit, factor } = unitFor(metric, Math.max(...means.map(Math.abs)))
@@ -311,6 +315,7 @@ function curveOf({ results }: Variant, curve: keyof Curves): (Estimate | undefin
  * apart.
  */
 function shares(variants: readonly Labelled[], curve: 'hops' | 'stale'): Series[] {
+  // `pointOf` is given the metric `success` only for its bounds, 0 and 1.
   return seriesOf(variants, (variant) =>
     curveOf(variant, curve).flatMap((found, x) =>
       found === undefined
@@ -381,6 +386,7 @@ function overTime(
   metric: Followed,
   title: string
 ): Draft {
+  // A point in the middle of each part of a measured phase (timeline.ts).
   const course = ({ results }: Variant) =>
     meanTimeline(results).flatMap(({ from, to, means }) =>
       means[metric].flatMap((y, part, { length }) =>
@@ -390,6 +396,7 @@ function overTime(
   const all = variants.flatMap(course)
   if (all.every(({ y }) => y === all[0]?.y && (metric !== 'success' || y === 1))) return undefined
   const largest = (axis: 'x' | 'y') => all.reduce((max, point) => Math.max(max, point[axis]), 0)
+  // Hours beyond three hours, and minutes beyond three minutes.
   const [timeUnit, ms] =
     largest('x') > 10_800_000
       ? ['h', 3_600_000]

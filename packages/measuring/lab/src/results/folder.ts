@@ -133,6 +133,7 @@ async function complete(
       await runOnThreads(rest, options.threads ?? availableParallelism(), progress, signal)
     else await runHere(rest, progress, options)
   } catch (error) {
+    // Only an interrupted measurement in a running network continues, with the runs that it has.
     if (network === undefined || error !== signal.reason || finished.size === 0) throw error
   } finally {
     await removePartial(join(folder, RUNS))
@@ -244,6 +245,8 @@ async function inspect({ folder, replace }: RunOptions, tasks: readonly Task[], 
   const isOurs = kept.includes(MARK) || manifest?.halley !== undefined
   if (!isOurs && present.some((name) => name !== OBSERVATIONS))
     throw refuse('other files; name a new folder with --out')
+  // `before` are the finished runs in the folder, and `others` those that are not this
+  // experiment's.
   const ids = new Set(tasks.map(({ id }) => `${id}.json`))
   const before = kept.filter((name) => name.endsWith('.json'))
   const others = before.filter((name) => !ids.has(name))
@@ -277,6 +280,7 @@ async function inspect({ folder, replace }: RunOptions, tasks: readonly Task[], 
  */
 async function removePartial(runs: string): Promise<void> {
   for (const name of (await readdir(runs)).filter((name) => name.endsWith(PARTIAL))) {
+    // The name ends with `.PID.partial` (runs.ts).
     const writer = Number(name.split('.').at(-2))
     if (writer === process.pid || hasEnded(writer)) await rm(join(runs, name), { force: true })
   }
@@ -284,6 +288,7 @@ async function removePartial(runs: string): Promise<void> {
 
 function hasEnded(pid: number): boolean {
   try {
+    // The signal 0 only tests whether the process exists.
     return !process.kill(pid, 0)
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === 'ESRCH'
@@ -381,6 +386,7 @@ async function joinRows(file: string, tasks: readonly Task[], rows: Rows): Promi
     for (const task of tasks) yield* createReadStream(rowsFile(task, rows))
   }
   if (file.endsWith('.gz')) {
+    // The text is read only for its hash.
     for await (const _ of text());
     await pipeline(compressed, createWriteStream(file))
   } else await pipeline(text, createWriteStream(file))

@@ -134,6 +134,8 @@ export function variantLabels(
   // Each swept field has added one word to the name.
   const all = name.split(' ')
   const own = all.slice(0, all.length - values.length)
+  // The parts of the label: the variant's own name, and one for each swept field. Each has the
+  // `words` of the name that it stands for, and its `text`.
   let found = [
     ...(own.length > 0 ? [{ words: own, text: own.join(' ') }] : []),
     ...values.flatMap(([path, value], at) =>

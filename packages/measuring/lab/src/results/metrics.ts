@@ -244,6 +244,8 @@ export function percentileOf(name: string): number | undefined {
 export function parts(name: string) {
   const kind = KINDS.find((one) => name.startsWith(`${one}.`))
   const bare = kind === undefined ? name : name.slice(kind.length + 1)
+  // The quantity ends at the first dot, or at the second after `own.`. A column's name (`rows.…`)
+  // may contain dots, so its statistic is recognised at the end.
   const [, quantity = '', statistic = ''] =
     OF_A_COLUMN.exec(bare) ?? /^(rows\..+|(?:own\.)?[^.]*)\.?(.*)$/s.exec(bare) ?? []
   return { kind, bare, quantity, statistic }
@@ -292,6 +294,8 @@ function formatted(
         : Math.abs(figure) >= 10
           ? 1
           : 3
+  // With an interval, the decimals show two significant digits of its half width. They are capped
+  // at three, or at one more than the larger figure needs.
   const needed = decimalsOf(Math.max(Math.abs(figure), error))
   const digits =
     error === 0 ? Math.max(usual, needed) : Math.min(Math.max(3, needed + 1), decimalsOf(error))
@@ -306,6 +310,7 @@ function formatted(
   const [middle, margin] = [rounded(figure), rounded(error)]
   if (rounded(middle - margin) >= from && rounded(middle + margin) <= to)
     return withUnit(`${text(figure)} ± ${text(error)}`)
+  // A mean that would be rounded to a bound, such as 100 %, gets at least its usual decimals.
   const mean = text(figure, middle === from || middle === to ? Math.max(usual, digits) : digits)
   return `${withUnit(mean)} (${text(Math.max(from, figure - error))} to ${text(Math.min(to, figure + error))})`
 }
@@ -383,7 +388,10 @@ export interface Digest {
 }
 
 export interface Curves {
-  /** 200 evenly spaced quantiles of latency, session length and load per node. */
+  /**
+   * 201 evenly spaced quantiles, from the minimum to the maximum, of latency, session length and
+   * load per node.
+   */
   readonly latency: readonly number[]
   readonly lifetime: readonly number[]
   readonly load: readonly number[]

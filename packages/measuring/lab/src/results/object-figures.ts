@@ -68,6 +68,8 @@ export function cdfOf(sorted: Float64Array, factor = 1): Point[] {
   let below = 0
   for (const [at, value] of sorted.entries()) {
     const share = (100 * (at + 1)) / sorted.length
+    // A step is drawn at the last of several equal values. One that is lower than 1 / STEPS is
+    // added to the next, except for the final one.
     if (value === sorted[at + 1] || (share < 100 && share - below < 100 / STEPS)) continue
     points.push({ x: value * factor, y: below }, { x: value * factor, y: share })
     below = share
@@ -165,6 +167,7 @@ interface Placed {
 function numericAxis(cells: readonly number[], column: string, labels: Labels): Placed {
   const distinct = Float64Array.from(new Set(cells)).sort()
   const [least = 0, most = 0] = [distinct[0], distinct.at(-1)]
+  // A time is in milliseconds, so it gets the unit that a latency would.
   const { unit, factor } = unitFor(isTime(column) ? 'latency' : column, most)
   const width = (most - least) / INTERVALS
   const isExact = distinct.length <= (isTime(column) ? 1 : INTERVALS)
@@ -178,6 +181,7 @@ function numericAxis(cells: readonly number[], column: string, labels: Labels): 
   return { axis: { label, isWhole }, placeOf: (cell) => factor * grouped(Number(cell)) }
 }
 
+/** An axis with the most frequent texts, and one last place for all others. */
 function namedAxis(cells: readonly Cell[], label: string): Placed {
   const byCount = [...Map.groupBy(cells, cellText)].sort(
     ([, one], [, other]) => other.length - one.length

@@ -125,6 +125,8 @@ export function draw(given: Figure): string {
   const legendBox = legend(series, groups, kind)
   // The plot grows with its legend, so that long names do not make the legend the larger part.
   const tall = Math.max(series.length > FEW ? (HEIGHT * 4) / 3 : HEIGHT, 2 * legendBox.height)
+  // The frame: `top`, `bottom`, `left` and `right` leave room for the legend and the labels.
+  // `across` and `down` then turn a value into a position within it.
   const names = vertical.ticks.map(({ label }) => wrapped(label, MAX_NAME))
   const sideLabel = isRows ? [] : wrapped(y.label, tall + 20)
   const top = legendBox.height + 6
@@ -142,10 +144,14 @@ export function draw(given: Figure): string {
       : bottom - vertical.shareOf(value) * (bottom - top)
   const place: Placer = (x, y, aside = 0) =>
     isRows ? [across(y), down(x) + aside] : [across(x) + aside, down(y)]
+  // The bars of one x value share 80 % of the distance to the next.
   const barWidth = (0.8 * (across(1) - across(0))) / series.length
   const plotHeight = bottom + 2 * LINE + 6
   const keyBox = key(series, figure.settings ?? [], place, plotHeight)
   const height = plotHeight + keyBox.height
+  // In the order of drawing: the background, the legend, the grid and the ticks of the vertical
+  // axis, the ticks of the horizontal one, both axes and their labels, the series, the expected
+  // values, and the key.
   const parts = [
     element('title', {}, [title]),
     element('rect', { width: WIDTH, height, fill: '#fff' }),
@@ -327,6 +333,7 @@ function bars(
 ): SvgElement[] {
   const moved: Placer = (x, y, more = 0) => place(x, y, aside + more)
   return points.flatMap((point) => {
+    // The bar's lower and upper left corners. The outline continues to the right, and back down.
     const corners = [moved(point.x, 0, -width / 2), moved(point.x, point.y, -width / 2)]
     const outline = `M${corners.map(text).join('L')}h${short(width)}V${short(corners[0]?.[1] ?? 0)}z`
     return point.y === 0 ? [] : [bar(outline, style), ...interval(point, '#777', moved)]
@@ -365,6 +372,8 @@ function bracket(isLower: boolean, isRows: boolean): string {
  */
 function legend(series: readonly Series[], groups: readonly Group[], kind: Figure['kind']) {
   const expected = series.flatMap((one) => one.expected ?? [])
+  // The entries that belong to no series, by name, each with its SVG path: expected values, bounds,
+  // and the ranks of trade-offs.
   const signs = new Map(
     expected.map((one) =>
       one.y === undefined

@@ -80,6 +80,7 @@ export function sizeOf({ nodes, phases, overlay, churn }: Settings): number {
   const isMoving =
     churn.sessions.distribution !== 'none' || churn.rate !== undefined || churn.trace !== undefined
   const hasBuckets = overlay.protocol !== 'ring' && overlay.protocol !== 'chord'
+  // Under churn, a node refreshes about log2(nodes) buckets in each interval `overlay.refresh`.
   const refreshes =
     isMoving && hasBuckets && overlay.refresh > 0 ? Math.log2(nodes) / overlay.refresh : 0
   return phases.reduce((sum, { duration, workload }) => {

@@ -166,6 +166,8 @@ function placer(
     // 0 at the key, and 1 at the largest distance. `turn` is the angle, as a share of the full
     // circle.
     const depth = distance === 0 ? 0 : Math.max(0, 1 + Math.log2(distance / SPACE) / halvings)
+    // In Chord, the nodes fill the whole circle, so that lookups run clockwise to the key.
+    // Otherwise the ids above the key are on one half, and those below it on the other.
     const turn = isCircle ? -depth : own > target ? depth / 2 : -depth / 2
     return pointAt(turn, RADIUS, CENTRE)
   }

@@ -103,6 +103,7 @@ export function significant(differences: readonly Difference[]): ReadonlySet<Dif
 
 /** The two-sided 95 % critical value of Student's t-distribution. */
 function studentBound(freedom: number): number {
+  // Found by bisection. The largest value is 12.7, for one degree of freedom.
   let [low, high] = [0, 13]
   for (let halving = 0; halving < 50; halving++) {
     const middle = (low + high) / 2

@@ -68,6 +68,8 @@ export function stylesOf(series: readonly Named[]): Styled {
  * the legend.
  */
 function gridOf(series: readonly Named[]): Styled | undefined {
+  // Each part of the names is tried for the colours. Of those that fit, the one with the fewest
+  // legend entries (`size`) wins.
   const [best] = (series[0]?.parts ?? [])
     .map((_, at) => {
       const pairs = series.map(

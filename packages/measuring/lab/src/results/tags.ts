@@ -35,6 +35,7 @@ export function placeTags(
     })
     const best = sides.reduce((one, other) => (roomAt(other) > roomAt(one) + 0.01 ? other : one))
     taken.push(best)
+    // Moving the baseline down by 0.35 of the font size centres the digits on that place.
     return { at: [best[0], best[1] + 0.35 * fontSize], text }
   })
 }

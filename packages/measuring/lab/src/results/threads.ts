@@ -15,6 +15,7 @@ export async function runOnThreads(
   progress: Progress,
   signal: AbortSignal
 ): Promise<void> {
+  // All threads take their tasks from this one iterator.
   const rest = tasks
     .toSorted((one, other) => sizeOf(other.settings) - sizeOf(one.settings))
     .values()

@@ -46,6 +46,7 @@ export function tradeOffs(
   }
   const pointOf = (variant: Variant): Point => {
     const [across, up] = [x.of(variant), y.of(variant)]
+    // The point's `setting` is its label without the words that its whole series shares.
     const others = Object.keys(variant.swept).filter((path) => !tuned.includes(path))
     const shared = variantLabels(variant, labels, tuned)
     const setting = variantLabels(variant, labels, others).filter((word) => !shared.includes(word))

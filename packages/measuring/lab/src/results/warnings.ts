@@ -78,6 +78,8 @@ export function warningsOf(study: Study): Warning[] {
       ...empty
     ].map((finding) => ({ ...finding, variant: variant.name }))
   )
+  // Findings with the same kind and subject become one warning, which names their variants. The
+  // subject of a runner's warning is its text without digits, so that its figures may differ.
   const ofVariants = [
     ...Map.groupBy(findings, ({ kind, subject }) => `${kind} ${subject}`).values()
   ].map((alike) => {

@@ -108,6 +108,8 @@ function wasPongInFlight(
   coordinator: NodeId
 ): boolean {
   const { links, node: options } = plan.world
+  // The read queues behind the pong only on a link that keeps its order. With N = 1, no other home
+  // is read.
   if (!links.ordered || options.quorum.n === 1) return false
   const homes = homesOf(story, plan, operation.request.key)
   const startedAt =
@@ -279,7 +281,8 @@ function safetyOfWrites(
     const { request } = by
     const tag = tagOf(request)
     if (request.op !== 'put' || tag === undefined || request.code !== undefined) return false
-    // An update replaces a plain value only as a put does.
+    // An update of an object with code overwrites its state even if it has a context. Otherwise
+    // only a put without a context overwrites what its client has not seen.
     const found = tags.versionsOf(request.key, tagOf(write.request) as string)
     const isForCode =
       request.update === true && found.every(({ version }) => version.code !== undefined)
@@ -288,6 +291,8 @@ function safetyOfWrites(
     const made = tags.versionsOf(request.key, tag)
     const hasRead = made.some(({ record }) => knows(record.context, dot))
     if (made.length > 0 && !hasRead && !forgetsWithin(EVER_MS, plan)) return false
+    // It had not finished when the write began, or else its overtaken first attempt had not. That
+    // attempt counts only if it could not find the receipt of its retry (see the top of this file).
     if (endOf(by) >= write.askedAt) return true
     const late = lateAttempts.find(({ first }) => first.id === by.id)
     if (late === undefined || endOf(late.first) < write.askedAt) return false

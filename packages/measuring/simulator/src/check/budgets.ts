@@ -122,7 +122,10 @@ const WRITTEN_MS = 3_000
  */
 const CHECKED: ReadonlySet<string> = new Set(['get', 'timer'])
 
-/** The least that an invocation costs, in microseconds. */
+/**
+ * The least that an invocation costs, in microseconds: a fixed price, and one for each bytecode
+ * instruction and native step. The prices are those of dht/objects/src/budgets/price.ts.
+ */
 function microsOf({ instructions, steps }: Usage): number {
   return 25 + instructions * 0.008 + steps * 0.004
 }

@@ -45,6 +45,7 @@ export const buried: Checker = function* (story, plan) {
       !wasKeptForAll(story, absent, key, homes)
     )
   }
+  // Whether a returning node rightly keeps this version: see the last exception above.
   const mayBeOnlyCopy = (key: Key, dot: Dot): boolean =>
     (quorumOf(plan, key).w === 1 && absences.wasAway(story.authors.get(nameOf(key, dot)))) ||
     plan.nodes.some((node) => {

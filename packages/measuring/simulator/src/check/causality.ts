@@ -41,6 +41,7 @@ export const causality: Checker = ({ operations, stores }, plan) => {
       const { context } = one.record
       return one.key === key && one.at < at && knows(context, put) && context[actor] === undefined
     })
+  // In each record that knows a put, look for a version (`again`) that the put's context covers.
   for (const stored of stores) {
     if (seen.has(stored.record)) continue
     seen.add(stored.record)

@@ -49,6 +49,8 @@ export const increments: Checker = function* (story, plan) {
     if (reply === undefined || endOf(operation) >= lastLook.askedAt) return []
     return [{ call: operation.call, count: countIn(reply), dot: reply.dot }]
   })
+  // `equals` are the gets that have answered with the same count. The final read is a get too, and
+  // adds one, so a sibling that includes such a get shows more than `count`.
   for (const [count, equals] of Map.groupBy(acknowledged, ({ count }) => count)) {
     const siblings = final.replies.filter((reply) => countIn(reply) > count).length
     if (equals.length <= siblings) continue

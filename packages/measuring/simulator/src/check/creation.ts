@@ -38,6 +38,7 @@ export const creator: Checker = function* ({ byCall, stores }, { keys, world }) 
     )
     const isOpenToDeletes = wasPlain || PROGRAMS[program]?.onDelete !== undefined
     const attempts = [...byCall.values()].filter(({ request }) => request.key === key)
+    // The nodes that have sent a put of code, other than a deploy or a dry run (`over`).
     const creators = attempts.flatMap(({ node, request }) =>
       request.op === 'put' && request.code !== undefined && request.over === undefined ? node : []
     )
@@ -45,6 +46,7 @@ export const creator: Checker = function* ({ byCall, stores }, { keys, world }) 
       const { id, call, node, request, askedAt } = attempt
       const success = successOf(attempt)
       if (success === undefined || !('dots' in success) || success.dots.length === 0) continue
+      // Whether only the creator may do this: a deploy, or a delete of an object without onDelete.
       const isGuarded = request.op === 'put' ? request.over === 'deploy' : !isOpenToDeletes
       // A retry may get the answer to an attempt at another node.
       const sameCall = attempts.filter(

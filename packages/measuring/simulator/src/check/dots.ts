@@ -9,6 +9,7 @@ import { nameOf } from './versions.ts'
 export const dots: Checker = function* (story) {
   /** The content that each dot had when it was first seen. */
   const contents = new Map<string, string>()
+  /** The dots that were seen as a value. A tombstone with such a dot is that value, expired. */
   const values = new Set<string>()
   const seen = new WeakSet<Sibling>()
   for (const [{ node, at }, key, record] of recordsIn(story))

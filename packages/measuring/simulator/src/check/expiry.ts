@@ -24,6 +24,7 @@ export const expiry: Checker = function* ({ only, operations, byCall, clocks }, 
     if (operation === undefined || operation.isRetry) continue
     const { coordinator, replies } = event.response
     const { key } = operation.request
+    // The earliest time that the coordinator's clock has shown during the get.
     const min = clocks.earliest(coordinator, operation.askedAt, at)
     for (const tag of replies.flatMap(({ value }) => tagsIn(value))) {
       const expiresAt = expires.get(`${key} ${tag}`)

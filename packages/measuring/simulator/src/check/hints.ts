@@ -173,11 +173,13 @@ class HintTracker {
     at: Millis
   ): boolean {
     const held = this.#disks.getOrInsert(`${node} ${key}`, EMPTY_RECORD)
-    // Copies that were deleted or have expired long ago need no home. A damaged copy cannot be
-    // delivered.
+    // Copies that were deleted or have expired long ago need no home. Their `context` is empty
+    // here. A damaged copy cannot be delivered.
     const { context } = unlessPurgeable(held, this.#plan, this.#story.clocks.latest(at))
     if (knowsAll({}, context)) return true
     if (this.#story.damages.has(`${node} ${key}`) || this.#has(home, key, vector)) return true
+    // `home` lacks the copy. That is right only if the node has found a preference list on which
+    // `home` is not a home, and all of whose homes have the copy.
     const n = this.#nOf(key, held)
     return [...this.#lists.getOrInsertComputed(`${node} ${key}`, () => new Set())].some((list) => {
       const homes = list.slice(0, n)
@@ -204,6 +206,7 @@ class HintTracker {
   #has(node: NodeId, key: Key, vector: VersionVector): boolean {
     if (this.#story.damages.has(`${node} ${key}`)) return true
     const { context } = this.#disks.getOrInsert(`${node} ${key}`, EMPTY_RECORD)
+    // An entry that was pruned and has come back may have a lower counter (`#pruned`).
     const hasReturned = (actor: Actor): boolean =>
       actor in context && this.#pruned.getOrInsertComputed(key, () => new Set()).has(actor)
     const expected = Object.entries(remembered(vector, context, this.#plan))

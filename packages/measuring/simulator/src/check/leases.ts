@@ -104,6 +104,7 @@ class GrantedLeases {
       this.#asked.set(name, { key, leaseMs, keepUntil: at + 0.9 * leaseMs })
   }
 
+  // Like the 0.9 above, the factor 1.1 allows for clock drift.
   #grant(node: NodeId, { key, leaseMs, keepUntil: promised }: LeaseRequest, at: Millis): void {
     const keepUntil = this.#ending.has(`${node} ${key}`) ? 0 : promised
     this.#leases

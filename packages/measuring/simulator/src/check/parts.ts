@@ -93,6 +93,7 @@ function isLeftByMerge(diary: Diary, part: Part, value: number): boolean {
   )
 }
 
+/** The value that the node has stored for a part, in the form in which the diary notes it. */
 function valueIn({ timers, expiresAt, quorum }: Sibling, part: Part): number {
   if (part === 'quorum') return quorum?.r ?? UNSET
   if (part === 'lifetime')
@@ -124,6 +125,7 @@ function* staleTicks({ only, clocks }: Story, key: Key): Generator<Violation> {
   }
 }
 
+/** Whether a diary in the store says that the timer which was due at `due` was changed since. */
 function hasMoved(store: Stored, due: number): boolean {
   return diariesIn(store).some(({ notes }) =>
     notes.some(({ value, isReplaced }) => value === due && isReplaced)
@@ -145,6 +147,7 @@ function* staleCode(
     const success = successOf(operation)
     // The context of a get that writes may know more than its handler did.
     if (request.key !== key || 'payload' in request || success?.op !== 'get') continue
+    // Each answer of a diary names the `release` of its code: 1 before the deploy, and 2 after it.
     const isStale = success.replies.some(
       ({ value }) => (decodeValue(value) as { release: number }).release === 1
     )

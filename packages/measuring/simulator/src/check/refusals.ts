@@ -41,11 +41,14 @@ export const refusals: Checker = (story, plan) => {
     const { failure } = answer.response
     const { code, details } = failure
     if (details?.outcome !== undefined) return []
+    // Only a refusal that covers all attempts so far is judged. One that covers a single attempt
+    // does so only if there was no earlier one.
     if (!OF_ALL_ATTEMPTS.test(code) && (isRetry || !OF_ONE_ATTEMPT.test(code))) return []
     const attempt = story.byCall.get(call) as Operation
     if (code === 'STORAGE_EXCEEDED' && isRetry && isMarkedByClient(story, attempt)) return []
     const isExcused = (dot: Dot): boolean =>
       isRetry && code !== 'STORAGE_EXCEEDED' && isUnseen(story, plan, attempt, failure, dot)
+    // If the put has made no version, this list is empty, and the refusal was right.
     if (firstVersions(story, request.key, tags.dotsOf(request.key, tag)).every(isExcused)) return []
     const message = `call ${call} was refused with ${code}, and ${tag} was written all the same`
     return [{ check: 'refusals', message, at: answer.at }]
@@ -97,13 +100,15 @@ function isUnseen(story: Story, plan: Plan, retry: Operation, failure: Failure, 
     story.stores.find(
       (one) => one.node === node && one.key === key && knows(one.record.context, dot)
     )?.at ?? Number.POSITIVE_INFINITY
+  // A coordinator knows of a version that it has made itself, unless it has restarted between
+  // `from` and `to`, the period that spans both the write and the retry.
   const madeAt = storedAt(author)
   const [from, to] = [Math.min(madeAt, retry.askedAt), Math.max(madeAt, retry.answers[0]?.at ?? 0)]
   const hasRestarted = story.starts.some(({ node, at }) => node === refuser && at > from && at < to)
   if (author === refuser && !hasRestarted) return false
   if (missesOtherWriters(plan) || story.damages.has(`${refuser} ${key}`)) return true
   // The refuser knew the version if its failure names it, or if it had stored it before the retry
-  // was sent.
+  // was sent. A message shows a dot with the first 8 characters of its actor (`showDot`).
   const isNamed = new RegExp(`${dot.actor.slice(0, 8)}:${dot.counter}\\b`).test(failure.message)
   return !isNamed && storedAt(refuser) >= retry.askedAt
 }

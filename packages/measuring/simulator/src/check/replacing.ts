@@ -66,6 +66,8 @@ function* replacedValuesShown(
     const last = puts.findLast((put) => ofKey(put) && successOf(put) && endOf(put) < get.askedAt)
     if (last === undefined || !overlaps(plan, get)) continue
     const shown = success.replies.flatMap(({ value }) => tagsIn(value))
+    // `last` is the last replacing put that had ended before the get began. A write that had ended
+    // before `last` began must not be shown.
     const older = writes.find(
       (write) =>
         ofKey(write) &&

@@ -141,6 +141,8 @@ function* growthOverQuota(store: Store, plan: Plan): Iterable<Violation> {
  * quorums overlap.
  */
 export const full: Checker = ({ operations, stores }, plan) => {
+  // `acknowledged` has the names of the versions of all successful puts, and `lasting` the versions
+  // that the final read has found.
   const acknowledged = new Set<string>()
   const lasting = new Map<string, { readonly key: string; readonly dot: Dot }>()
   for (const operation of operations) {
@@ -159,6 +161,8 @@ export const full: Checker = ({ operations, stores }, plan) => {
     const success = successOf(operation)
     if (success === undefined || operation.phase !== 'full look') return []
     const { n, r, w } = quorumOf(plan, operation.request.key)
+    // A read begins with the default N and R, and learns the object's only from a node that has it.
+    // So the quorums must overlap for the smaller R and the larger N.
     const usual = plan.world.node.quorum
     if (Math.min(r, usual.r) + w <= Math.max(n, usual.n)) return []
     const { call, askedAt } = operation

@@ -28,6 +28,8 @@ export const checked: Checker = function* ({ only }) {
       const name = `${node} ${message.id}`
       if (message.type === 'record' && !copies.has(name)) copies.set(name, message.record.context)
       if (message.type === 'history' && !copies.has(name)) copies.set(name, message.history.context)
+      // `alone` marks the answer to a checked get. The read has the message id before the
+      // request's.
       if (message.type === 'response' && 'alone' in message.response)
         checks.set(message.response.replies, `${node} ${message.id - 1}`)
     }

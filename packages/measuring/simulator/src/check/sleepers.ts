@@ -55,6 +55,8 @@ export class Absences {
     const { faults, world } = plan
     const { graceMs } = world.node
     const sleeps = faults.filter((step) => step.do === 'sleep')
+    // A node that joins after `begin` is `late`: the first sleeper's last uptime record may be
+    // older than its join.
     const noticeMs = graceMs / UPTIME_RECORDS_IN_GRACE + NOTICE_MS
     const begin = Math.min(...sleeps.map(({ atMs }) => atMs)) - noticeMs
     const late = faults.flatMap((step) =>
@@ -94,6 +96,8 @@ export class Absences {
    * before that.
    */
   isFromBefore({ siblings }: ObjectRecord, node: NodeId, at: Millis): boolean {
+    // A version that a tick or a merge has derived counts with the time of the client's write that
+    // it comes from (dht/model/src/record/lineage.ts).
     return (
       this.#away.has(node) &&
       siblings.every(

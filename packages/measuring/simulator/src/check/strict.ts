@@ -36,6 +36,7 @@ export const strict: Checker = (story, plan) => {
       (one) => one.key === key && mayCover(one.record) && isPurgeable(one.record, plan, now)
     )
   }
+  // The versions of all acknowledged writes that began after the ring had formed.
   const writes = story.operations.flatMap((operation) => {
     const success = successOf(operation)
     const at = operation.answers[0]?.at
@@ -54,8 +55,11 @@ export const strict: Checker = (story, plan) => {
     if (success?.op !== 'get' || !overlaps(plan, request.key)) return []
     const endedAt = endOf(operation)
     if (endedAt > changedAt) return []
+    // A write from before the last damage to a copy of the key is not required, because it may have
+    // lost one of its W copies.
     const damagedAt =
       damages.findLast(({ key, at }) => key === request.key && at <= endedAt)?.at ?? 0
+    // False if the write's entry may have been pruned from the vector of the answer.
     const mustBeRemembered = (dot: Dot): boolean =>
       knows(remembered({ [dot.actor]: dot.counter }, success.context, plan), dot)
     const missed = writes.find(

@@ -44,6 +44,8 @@ export const traffic: Checker = function* (
   plan
 ) {
   const check = 'traffic'
+  // `messages` counts the whole run, without pings and pongs. `idle` counts all messages of the
+  // quiet time, and `probes` its pings to dead nodes. Gossip counts nowhere.
   let messages = 0
   let idle = 0
   let probes = 0

@@ -180,6 +180,7 @@ export function derivedVersions(events: readonly TraceEvent[]): Set<string> {
   const derived = new Set<string>()
   for (const { key, version } of writtenVersions(events)) {
     const { dot, lineage } = version
+    // A lineage is void unless its `of` is the version's own dot.
     if (lineage?.derived && nameOf(key, lineage.of) === nameOf(key, dot))
       derived.add(nameOf(key, dot))
   }

@@ -27,7 +27,10 @@ export const watched: Checker = (story, plan) => {
   // Without a budget, onGet does not run for watchers.
   if (plan.watchers.length === 0 || isScarce(plan)) return []
   const { only, operations, stores, held, clocks, live, endedAt } = story
+  // Clocks differ on whether a value has expired, so the state at either of these times is
+  // accepted.
   const times = [readingOf(AHEAD, endedAt), clocks.latestTrusted(endedAt)]
+  /** What each watcher was shown last, as text that can be compared with `shownOf`. */
   const last = new Map<string, string>()
   for (const event of only('shown')) {
     const { response } = event
@@ -77,6 +80,7 @@ export const prompt: Checker = ({ only, operations }, plan) => {
     if (request.op !== 'put' || response?.op !== 'put' || !plainKeys.has(key)) return []
     // By the watcher's clock, a lifetime may be over before the value arrives.
     if (request.expiresAt !== undefined) return []
+    // The put is not judged if another write of the key overlaps it or the PROMPT_MS after it.
     const isFollowed = operations.some(
       (other) =>
         other !== operation &&
@@ -90,6 +94,7 @@ export const prompt: Checker = ({ only, operations }, plan) => {
       const states = shown.filter(
         (event) => event.watcher === `w${index}` && event.at < at + PROMPT_MS
       )
+      // A watcher is judged only if it had been shown a state before the put began.
       const isWatching = states.some((state) => state.at < operation.askedAt)
       const isShown = states.some(
         ({ response: state }) =>

@@ -223,6 +223,8 @@ export class Aftermath {
     const lists = Array.from({ length: orderedGroups }, (_, one) =>
       placement === 'xor' ? nearestToKey(groupName(one), ids, REPLICAS) : ring.list(groupName(one))
     )
+    // `assign` chooses the members of all groups from their preference lists. If some of them are
+    // not live, the next nodes on the group's list take their place.
     const assigned = assign(lists, quorum.n, new Map(members.map((member) => [member.id, member])))
     return [...new Set([...(assigned[group] ?? []), ...(lists[group] ?? [])])]
       .filter((id) => ids.includes(id))
@@ -243,6 +245,7 @@ export class Aftermath {
       const isRight =
         (current.length === homes.length || this.#lacksSuccessor) &&
         homes.every((node) => current.includes(node))
+      // A group that has all its N homes must have no further member.
       const hasSpare =
         members.length > homes.length && homes.length === this.#plan.world.node.quorum.n
       return (
@@ -276,6 +279,7 @@ export class Aftermath {
         const isFull = homes.length === this.#plan.world.node.quorum.n
         if (isFull && countKeys(host, `${prefix}l`) > 0)
           return `${what} entries that all members have applied`
+        // Receipts are checked only if they expire well within the time limit of this stage.
         if (2 * receiptMs < TIDY_MS && countKeys(host, `${prefix}dr`) > 0)
           return `${what} old receipts`
       }
@@ -343,6 +347,8 @@ const RECOVERIES = 6
 
 /** Whether faults have taken so many of the group's disks that it cannot have a majority. */
 function isDestroyed({ members, outgoing }: GroupView, harmed: ReadonlySet<NodeId>): boolean {
+  // A member that is not `current` still counts, unless it is `lost` or its node was harmed. During
+  // a change of members, both sets need a majority.
   const hasData = ({ node, state }: GroupView['members'][number]): boolean =>
     state === 'current' || (state !== 'lost' && !harmed.has(node))
   const isShort = (set: GroupView['members']): boolean =>

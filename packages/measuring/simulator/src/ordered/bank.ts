@@ -150,6 +150,8 @@ export class Bank extends Workload {
       const missed = new Map(
         answers.flatMap(([, item, result]) => (ABSENT.includes(result) ? [[item, result]] : []))
       )
+      // Each transfer has two answers. Its message is answered with its item or an error code, and
+      // its webhook with its item.
       const expected = sent.flatMap(({ item, amount }) => [
         ['message', item, missed.get(item) ?? (amount === REFUSED_AMOUNT ? 'REFUSED' : item)],
         ['webhook', item, item]

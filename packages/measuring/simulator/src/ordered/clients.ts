@@ -155,6 +155,8 @@ export class OrderedClient extends PlannedClient {
     }
     // To a node, 0 means a first attempt. So a retry adds 1, even if no simulated time has passed.
     const elapsedMs = attempt === 0 ? 0 : Math.ceil(world.agenda.now - start) + 1
+    // A request that waits for a later reply (`waitMs`) has a capability, the address for that
+    // reply.
     const caller = {
       id: node,
       ...(sentId && {
@@ -232,6 +234,8 @@ export class OrderedClient extends PlannedClient {
     } as const
     const told = (report: Report): void => {
       if (report.type !== 'operator.answered' || !('objects' in report.answer)) return this.begin()
+      // A key that the page covers but does not list counts as read and absent. The page says
+      // nothing about the keys in `unread`, or about those after `next`.
       const { objects, unread, next } = report.answer
       for (const { key } of this.#plan.keys) {
         if (!isOrdered(key) || groupOf(key, groups) !== group || unread.includes(bareKey(key)))

@@ -29,7 +29,7 @@ export function drawFaults(prng: Prng, wishes: FaultOptions): FaultStep[] {
   // Each world has only some kinds of fault, so that each kind is frequent somewhere.
   const kinds = KINDS.filter(() => prng.chance(0.3))
   const faults = Array.from({ length: fair ? 0 : 1 + prng.below(8) }, (): FaultStep => {
-    // The first request creates (founds) the groups.
+    // One fault in ten strikes within the first 300 ms, while the first request creates the groups.
     const atMs = prng.below(prng.chance(0.1) ? 300 : spanMs)
     const forMs = 1 + prng.below(prng.pick([300, 3_000, 6_000]))
     const draw = kinds.length === 0 || prng.chance(0.25) ? drawAim : prng.pick(kinds)

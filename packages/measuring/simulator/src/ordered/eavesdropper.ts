@@ -107,6 +107,7 @@ export class Eavesdropper {
         this.changes.push({ at: this.#at, group, epoch: message.epoch, before, after })
       }
     if (rpc.type !== 'append' && rpc.type !== 'snapshot') return
+    // Only a leader sends these messages. The first one of a term shows that it was just elected.
     const known = history.terms.get(term)
     const leaderTerm = known ?? { member: from, open: new Map(), lastIndex: 0 }
     history.terms.set(term, leaderTerm)
@@ -185,6 +186,7 @@ export class Eavesdropper {
       const newcomers = voters.filter((node) => !history.voters.includes(node))
       Object.assign(history, { voters }, newcomers.length > 0 ? { newcomers } : {})
     }
+    // The open entries up to the commit index are now committed.
     for (const [index, entryTerm] of leaderTerm.open) {
       if (index > commit) continue
       leaderTerm.open.delete(index)

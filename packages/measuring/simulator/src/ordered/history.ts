@@ -30,6 +30,7 @@ export function checkHistory(
     if (!isOrdered(key.key)) return []
     const until = recoveredAt(key.key)
     const all = history.filter(({ step }) => step.key === key.key)
+    // A call that had not ended by the recovery counts as one whose outcome is unknown.
     const calls = all
       .filter(({ start }) => start < until)
       .map((call) => (call.end < until ? call : { ...call, end: Number.POSITIVE_INFINITY }))
@@ -96,7 +97,9 @@ function operationsOf(calls: readonly Call[], { program }: KeyPlan, slackMs: Mil
       const fits = (seen.get(tag) ?? items.join()) === items.join() && isPossible(state)
       return fits ? { items: [...items, tag] } : IMPOSSIBLE
     }
+    // Without an answer, nothing is known of the list after the append.
     if (!isDecided(call)) return [{ ...common, apply: append }]
+    // A successful answer without a list has found no object, and so has appended nothing.
     if (shown === undefined) return [{ ...common, apply: read }]
     // A later reply shows the list as it was at some later moment of the call.
     if (step.waitMs !== undefined) return [append, read].map((apply) => ({ ...common, apply }))
@@ -126,9 +129,11 @@ function write(
   const isExpected =
     expected === undefined || (state === undefined ? fitsAbsent : state.items[0] === expected)
   const isAllowed = step.absent ? state === undefined : isExpected
+  // A refusal changes nothing, and is right only in a state that fails the call's condition.
   if (isDecided(call) && !response?.ok) return isAllowed ? IMPOSSIBLE : state
   if (!isAllowed) return IMPOSSIBLE
   if (step.op === 'delete') {
+    // A delete answers with a version exactly if it has found an object. Afterwards there is none.
     const hasFound = response?.ok && response.op === 'delete' && response.dots.length > 0
     return isOptional || hasFound === (state !== undefined) ? undefined : IMPOSSIBLE
   }
@@ -172,6 +177,7 @@ function resultOf(response: ClientResponse, shown: readonly string[] | undefined
 
 // ── what the model leaves out ──
 
+/** The revision in an answer. The context of an ordered object has it as its only entry. */
 export function revisionOf(response: ClientResponse | undefined): number | undefined {
   return response?.ok ? Object.values(response.context)[0] : undefined
 }

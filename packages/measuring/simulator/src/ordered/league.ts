@@ -51,6 +51,7 @@ export class League extends Workload {
 
   constructor(plan: Plan, world: World) {
     super('league', plan, world)
+    // Each node has the first catalog until its time in `heardAt`, and the second from then on.
     const heardAt = new Map(
       plan.nodes.map((node) => [node, world.agenda.now + 2_000 + this.prng.below(4_000)])
     )

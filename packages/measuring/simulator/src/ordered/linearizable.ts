@@ -74,6 +74,8 @@ export function findAnomaly(operations: readonly Operation[]): string | undefine
   function search(left: Operation[], state: State | undefined, done: bigint): boolean {
     const [first] = left
     if (first === undefined) return true
+    // Lowe's cache: the same operations, with the same resulting state, are searched from only
+    // once.
     const name = `${done.toString(32)} ${state?.items.join()}`
     if (tried.has(name)) return false
     tried.add(name)

@@ -93,6 +93,7 @@ function withRows(handler: Handlers[string]): Handlers[string] {
     if (rows === undefined) return handler(event)
     const before = handler === LIST.onPut ? [] : listIn(event.state.items)
     const expected = rowsOf(before)
+    // Lists of odd length are read backwards, so that both directions are tested.
     const reverse = before.length % 2 === 1
     const found = [rows.list({ reverse }, 1_000), rows.count({})]
     const isRight =
@@ -117,6 +118,10 @@ function rowsOf(items: readonly string[]): Row[] {
   return items.length === 0 ? [] : [...rows, { key: `length/${items.length}`, value: null }]
 }
 
+/**
+ * Changes the rows of a list to those of a longer one. The last row of `before` is its length,
+ * which is removed. Then the new items and the new length are written.
+ */
 function write(rows: RowTransaction, before: readonly Row[], after: readonly Row[]): void {
   for (const { key } of before.slice(-1)) rows.set(key, undefined)
   for (const { key, value } of after.slice(Math.max(0, before.length - 1))) rows.set(key, value)

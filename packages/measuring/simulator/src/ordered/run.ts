@@ -42,6 +42,7 @@ const NOTICING_MS = 2_500
 export function runOrdered(plan: Plan, world: World, faults: Faults): [Violation[], OrderedWay[]] {
   const { agenda, trace } = world
   const history: Call[] = []
+  // When an aim pauses a leader, it has new clients read every key there, to test for stale reads.
   const notice = takeAim(plan, world, faults, (node, thinkMs) => {
     for (const [at, { key }] of plan.keys.entries()) {
       const steps = [{ thinkMs, node, op: 'get', key, knowing: false } as const]
@@ -62,6 +63,7 @@ export function runOrdered(plan: Plan, world: World, faults: Faults): [Violation
       eavesdropper.hear(event.node, event.message.body, event.at)
     if (event.type !== 'shown') return
     const { watcher, at, response } = event
+    // A state that a watcher is shown counts as a get that has lasted since its previous state.
     if (response.ok)
       history.push(readCall(watcher, event, shown.get(watcher)?.at ?? 0, at, response))
     shown.set(watcher, event)
@@ -79,6 +81,8 @@ export function runOrdered(plan: Plan, world: World, faults: Faults): [Violation
   ]
   beginWatching(plan, world)
   const areDone = (): boolean => clients.every(({ isDone }) => isDone)
+  // Run until the last fault has begun, then until the clients are done, and then until every
+  // sleeping node is back.
   agenda.run(FOUNDING_MS + Math.max(0, ...plan.faults.map(({ atMs }) => atMs + 1)))
   agenda.run(FOUNDING_MS + FAULTS_MS, areDone)
   agenda.run(Number.POSITIVE_INFINITY, () => faults.isAwake)
@@ -126,6 +130,7 @@ export function runOrdered(plan: Plan, world: World, faults: Faults): [Violation
     ...checkAvailable(plan, history),
     ...afterwards
   ]
+  // The coverage marks that the history shows. `has` gives a mark if some ordered call passes `is`.
   const has = (is: (call: Call) => boolean | undefined, way: OrderedWay): OrderedWay[] =>
     history.some((call) => isOrdered(call.step.key) && is(call)) ? [way] : []
   const ways: OrderedWay[] = [
@@ -159,6 +164,7 @@ function checkFencing(
     // Groups that were created again write under a new name, so no old context matches.
     if (!isOrdered(key) || first === undefined || recoveries.some(({ groups }) => groups === 'all'))
       return []
+    // `last` is the revision of the put with the tag 'last', which aftermath.ts sends to each key.
     const calls = history.filter(({ step }) => step.key === key)
     const last =
       revisionOf(

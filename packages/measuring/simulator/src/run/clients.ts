@@ -124,6 +124,8 @@ export class Client extends PlannedClient {
     then: Call['done']
   ): void {
     const client = this.own.name
+    // The step's lifetime goes into the signature and the retries only if this request has one. An
+    // update has none.
     const step = 'expiresAt' in request ? { ...rest, ...defined({ ttlMs }) } : rest
     const done = (response?: ClientResponse): void => {
       if (response?.ok && !step.dry) this.#note(step.key, response)
@@ -199,6 +201,7 @@ export class Client extends PlannedClient {
     })
     if (first.update && code === 'NOT_FOUND') return put('code')
     if (first.update && code === 'READ_QUORUM_UNMET') return put(step.code ? 'code' : 'value')
+    // A refusal that names no handler is the node's own: the key has an object already.
     const isTaken = first.code !== undefined && code === 'REFUSED' && details?.handler === undefined
     return isTaken ? put('update') : undefined
   }

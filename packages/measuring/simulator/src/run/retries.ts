@@ -65,6 +65,7 @@ export function callWithRetries(
     }
     const isLost = retry === 0 && lostMs !== undefined
     const caller: Caller = isLost ? {} : { answered, broken }
+    // To a node, 0 means a first attempt. So a retry adds 1, even if no simulated time has passed.
     const elapsedMs = firstSentAt === undefined ? 0 : Math.floor(agenda.now - firstSentAt) + 1
     const attempt = { id, scope: client, elapsedMs, ...(ttlMs === undefined ? {} : { ttlMs }) }
     // The checkers tell attempts apart by the identity of their requests.
@@ -81,6 +82,10 @@ export function callWithRetries(
   send(step.node, 0)
 }
 
+/**
+ * Whether the client gives up. A failure with `details.outcome` says that the request may have
+ * taken effect, and is not retried.
+ */
 function isFinal({ code, details }: Failure): boolean {
   return !TRANSIENT.has(code) || details?.outcome !== undefined
 }

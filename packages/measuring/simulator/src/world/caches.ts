@@ -18,6 +18,7 @@ export function withCaches(handle: Handle): Handle {
   return (node, asked, yielded, later) => {
     if ('chain' in asked || !isOrdered(asked.key) || !EVENTS.has(asked.event))
       return handle(node, asked, yielded, later)
+    // Without a stamp there is no heap, and the handler gets the stored state.
     const state = heaps[asked.cacheStamp ?? -1]
     handle(
       node,

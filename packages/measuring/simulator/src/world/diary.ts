@@ -119,6 +119,7 @@ function drawValue(prng: Prng, part: Part, now: Millis): number {
   if (part === 'lifetime') return 1 + prng.below(7)
   if (part === 'quorum') return 1 + prng.below(2)
   if (prng.chance(0.3)) return UNSET
+  // `late` is due after 25 minutes, when the run is over.
   const leastMs = part === 'soon' ? 5_000 : 1_500_000
   return Math.floor(now) + leastMs + prng.below(30_000)
 }
@@ -164,6 +165,7 @@ function united(diaries: readonly Diary[]): Diary {
   }
 }
 
+/** The lifetime in steps. A diary that has never set one lives for ever. */
 function lifetimeOf(diary: Diary): number {
   return Math.max(...latestValues(diary, 'lifetime')) || Number.POSITIVE_INFINITY
 }

@@ -167,6 +167,8 @@ export class Disk {
     let lost = this.#waiting.length
     for (const [stores, cancel] of this.#syncs) {
       cancel()
+      // How many stores of the interrupted batch are on the disk: none if that is broken, and
+      // otherwise all of them in 30 % of the crashes.
       const kept = this.isBroken
         ? 0
         : this.#prng.chance(0.3)
@@ -177,6 +179,8 @@ export class Disk {
     }
     this.#syncs.clear()
     this.#waiting = []
+    // In half of the crashes, the stores that a broken disk had reported as failed are there after
+    // all.
     if (this.#prng.chance(0.5)) for (const pending of this.#unsure) this.#apply(pending)
     this.#unsure.length = 0
     this.isBroken = false

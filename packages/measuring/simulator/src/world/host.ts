@@ -337,6 +337,8 @@ export class Host {
   /** Gives the node an input. */
   take(input: Input): void {
     if (!this.isUp) return
+    // Calls of methods wait until the end of this moment, and form one batch. Any other request, or
+    // a client that hangs up, sends that batch ahead, so that the order is kept.
     if (input.type === 'client.request' && input.request.op === 'call') {
       if (this.#calls.push(input) === 1) this.#init.agenda.after(0, () => this.#passCalls())
       return

@@ -10,6 +10,8 @@ import { drawQuorum } from './world.ts'
 
 export function drawKeys(prng: Prng, nodes: number): KeyPlan[] {
   const count = 4 + prng.below(10)
+  // `clock` and `spreader` are test objects (../../world/programs.ts) with probabilities of their
+  // own. Only three runs in ten have spreaders.
   const clocks = prng.fork('clocks')
   const spreaders = prng.fork('spreaders')
   const spread = spreaders.chance(0.3) ? 0.3 : 0

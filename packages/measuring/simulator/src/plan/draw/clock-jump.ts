@@ -37,6 +37,8 @@ export function withClockJump(prng: Prng, drawn: Plan, spanMs: Millis): Plan {
   const correction = prng.chance(0.5)
     ? [{ ...jump, atMs: jump.atMs + prng.below(20_000), byMs: -byMs }]
     : []
+  // The other faults and the clients begin later by MEASURED_MS too, except for faults from before
+  // the clients' start. Other changes of clocks are dropped.
   const others = faults.flatMap((step) => {
     if (step.do === 'clock') return []
     return [step.atMs < 0 ? step : { ...step, atMs: step.atMs + MEASURED_MS }]

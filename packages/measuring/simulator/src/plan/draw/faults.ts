@@ -125,6 +125,7 @@ function drawMixture(prng: Prng, { nodes, keys, longestMs }: FaultsOptions): Str
       ]
     }
   }
+  // Each kind is listed a random number of times, often 0, and that is its weight in this run.
   const mixture = [
     ...Object.values(common).flatMap((kind) => Array<Strike>(prng.pick([0, 0, 2, 6])).fill(kind)),
     ...Object.values(rare).flatMap((kind) => Array<Strike>(prng.pick([0, 0, 1])).fill(kind))

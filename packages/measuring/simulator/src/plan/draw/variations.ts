@@ -323,6 +323,9 @@ function withDiaries(prng: Prng, plan: Plan): Plan {
       const name = `${key}${'ab'[at]}`
       const step = { thinkMs: 0, node: prng.pick(side), key, knowing: false }
       const change = (thinkMs: number): ClientStep => ({ ...step, thinkMs, op: 'get', tag: name })
+      // A get with a tag changes a diary. Each side makes five changes until the partition begins,
+      // and three during it. The client of the first side also creates the object, and deploys to
+      // it.
       const before = Array.from({ length: 5 }, () => change(Math.round(atMs / 5)))
       const during = Array.from({ length: 3 }, () => change(prng.below(Math.round(forMs / 3))))
       if (at > 0) return { name, steps: [...before, ...during] }

@@ -172,11 +172,14 @@ export class Overlay {
   /** `node` is connected to `peer`. */
   meet(node: NodeId, peer: NodeId): void {
     const member = this.#member(node)
+    // A peer that was only sighted is in the roster already, marked as up without a connection
+    // (`hasParted`). The connection removes that mark, or the entry if the peer only visits.
     if (this.hasOnlySighted(node, peer)) {
       if (this.isVisitor(peer)) return this.forget(node, peer)
       member.roster.get(peer)!.hasParted = false
       member.listed = undefined
     }
+    // `reached` enters the peer in the roster, and returns false if it was there already.
     if (
       node === peer ||
       this.isVisitor(peer) ||
@@ -228,6 +231,7 @@ export class Overlay {
   /** `node` no longer counts `peer` among the homes. */
   forget(node: NodeId, peer: NodeId): void {
     const member = this.#member(node)
+    // A home that is forgotten is noted as silent, so that `withSilent` still lists it.
     if (member.roster.has(peer) && !this.isVisitor(peer))
       member.roster.silent.set(peer, this.#init.agenda.now)
     member.roster.remove(peer)
@@ -291,6 +295,8 @@ export class Overlay {
     }
     const wereStrangers = !this.hasMet(node, peer) && !this.hasMet(peer, node)
     const named = this.#nearestKnownTo(peer, targetOf(key).position, node)
+    // Between strangers the request is a datagram if possible, and then only the asking node learns
+    // of the other. Otherwise the two connect.
     if (wereStrangers && !mustConnect && takesDatagrams(peer) && !this.isVisitor(peer))
       this.#sight(node, peer)
     else {
