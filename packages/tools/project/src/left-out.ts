@@ -63,6 +63,8 @@ function reasonOf(
   const [usesHalley, hasClass] = [USES_HALLEY.test(text), CLASS.exec(text)]
   const hasWorkflow = USES_COMET.test(text) && ASYNC_FUNCTION.test(text)
   if (OF_A_PAGE.test(text) || !(hasClass || hasWorkflow)) return undefined
+  // A file without a default export was probably meant to be deployed if no other file imports it,
+  // and it uses Halley's API or exports a class in a searched folder.
   if (!DEFAULT_EXPORT.test(text)) {
     const exportsClass = hasClass?.[1] !== undefined
     const isMeant = !isLibrary && (usesHalley || (isInPlace && exportsClass))
@@ -81,6 +83,10 @@ function moduleOf(path: string): string {
   return resolve(path).replace(/\.[cm]?[jt]sx?$/i, '')
 }
 
+/**
+ * All scripts in and below the project's folder, except in SKIPPED folders, in the built page and
+ * in nested packages.
+ */
 async function scriptsIn(project: string): Promise<string[]> {
   const { page } = await settingsOf(project)
   const isOwn = (path: string): boolean =>
@@ -93,6 +99,8 @@ async function scriptsIn(project: string): Promise<string[]> {
     for (const entry of await readdir(folder, { withFileTypes: true }).catch(() => [])) {
       const path = join(folder, entry.name)
       if (entry.isDirectory() && isOwn(path) && folders.length < MOST_FOLDERS) folders.push(path)
+      // SCRIPT is given the name with the extension `ts`, so that it rejects only tests and their
+      // like. A `.tsx` or `.cjs` file is wanted here, although a deploy would not look for it.
       const isScript =
         /^\.[cm]?[jt]sx?$/i.test(extname(path)) && SCRIPT.test(entry.name.replace(/\w+$/, 'ts'))
       if (entry.isFile() && isScript) scripts.push(path)

@@ -49,13 +49,18 @@ function prefixOf(path: string, has: HasFile): string | undefined {
   return start === undefined ? undefined : path.slice(0, start)
 }
 
+/**
+ * Whether a request for the path finds a file: `rules` finds `rules`, `rules.html` or
+ * `rules/index.html`.
+ */
 function serves(path: string, has: HasFile): boolean {
   return [path, `${path}.html`, path.replace(/([^/])$/, '$1/').concat('index.html')].some(has)
 }
 
 /**
  * The scripts and styles that the HTML loads, and that the page lacks if it is served at `base`. If
- * the page has a 404.html, links to pages count too.
+ * the page has a 404.html, links to pages count too: without one, every unknown path gets the page
+ * itself, whose script shows the route.
  */
 export function missingLinks(html: string, base: string, has: HasFile): string[] {
   const tags = has('404.html')
@@ -71,7 +76,11 @@ export function missingLinks(html: string, base: string, has: HasFile): string[]
   )
 }
 
-/** The paths of the page's own files in the attributes and scripts of the HTML. */
+/**
+ * The paths on the page's own origin that the HTML links to, without the first slash. They are
+ * taken from `src`, `href` and `…-url` attributes, and from `import("…")`.
+ * @param folder where the HTML is served, for relative links
+ */
 function linksIn(html: string, folder = ''): string[] {
   const [, href = ''] = /<base\s[^<>]*?\bhref\s*=\s*["']?([^\s"'<>]*)/i.exec(html) ?? []
   const documentUrl = URL.parse(href, `${ORIGIN}/${folder}`)?.href

@@ -85,6 +85,7 @@ class Failover implements NodeChoice {
     }
   }
 
+  /** Probes the node, or joins the probe in flight. A node that sends an error is not silent. */
   #isSilent(target: Target): Promise<boolean> {
     const isSilent =
       this.#rechecks.get(target.node) ??

@@ -95,7 +95,8 @@ export async function askUntilAnswered(
   let mayHaveRun = sentAgoMs !== undefined
   const attempt = {
     id,
-    // A getter, because finding a node that answers takes time too.
+    // A getter, because finding a node that answers takes time too. 0 tells the node that no
+    // earlier attempt can have run, so any other time is at least 1.
     get elapsedMs(): number {
       return mayHaveRun ? Math.floor(steadyMs() - startMs) + 1 : 0
     }

@@ -142,6 +142,7 @@ export class Command extends BaseCommand {
    */
   withNodes(unset: Nodes = []): this {
     const node = new Option('--node <url>', 'HTTP address of a node to connect to; repeatable')
+    // Commander passes the default as the first `before`, and it must not stay in the list.
     const collect = (text: string, before: Nodes) => [
       ...(before === unset ? [] : before),
       nodeArgument(text)

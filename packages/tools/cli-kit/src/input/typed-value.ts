@@ -73,12 +73,15 @@ function asJson(text: string): string {
     if (quote !== undefined) return stringAsJson(token)
     if (token === ',') return ''
     if (token === ')') return ']}'
+    // `new Set(` opens the JSON form, which `)` closes. `new Set()` is one token, and gets an empty
+    // list.
     if (token.startsWith('new '))
       return `{"$object":["${/\w+(?=\()/.exec(token)}",${token.endsWith(')') ? '[]]}' : ''}`
     const isName = /^\s*:/.test(text.slice(at + token.length))
     if (isName) return `"${token}"`
     if (/^-?(?:0|[1-9]\d*)n$/.test(token)) return `{"$bigint":"${token.slice(0, -1)}"}`
     if (/^0(?:x[\da-f]+|o[0-7]+|b[01]+)$/i.test(token)) return String(BigInt(token))
+    // `1_000` becomes `1000`, and `.5` becomes `0.5`.
     return token.replace(/(?<=\d)_(?=\d)/g, '').replace(/^\./, '0.')
   })
 }
@@ -95,6 +98,8 @@ function stringAsJson(literal: string): string {
       /\\(?:x(\p{AHex}{2})|u\{(\p{AHex}{1,5})\}|.)|["\t\n]/gsu,
       (part, byte?: string, point?: string) => {
         const hex = byte ?? point
+        // The character of a hex escape, of `\'` or an escaped backtick, or a raw one. Any other
+        // escape is left to JSON.
         const character =
           hex === undefined
             ? /^\\(['`])$|^([^\\])$/.exec(part)?.[0].at(-1)

@@ -48,6 +48,7 @@ export class FittedHelp extends Help {
     return [...lines, line].join(' \\\n')
   }
 
+  /** The width of the column of terms, which takes at most 40 % of a line. */
   #termWidth(longest: number): number {
     return Math.min(longest, Math.floor(this.helpWidth * 0.4))
   }

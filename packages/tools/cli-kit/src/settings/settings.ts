@@ -105,6 +105,8 @@ function parsedBy(flag: Option, value: unknown, folder: string): unknown {
     const text = located(flag, String(item), folder)
     return flag.parseArg === undefined ? text : flag.parseArg(text, before ?? flag.defaultValue)
   }
+  // A repeatable flag's parser builds its list itself. Otherwise the list is that of "node", whose
+  // items are parsed one by one.
   if (isRepeatable(flag) || items.length < 2) return items.reduce(parse, undefined)
   return items.map((item) => parse(undefined, item))
 }

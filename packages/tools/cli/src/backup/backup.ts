@@ -131,8 +131,9 @@ class BackupRun {
     await this.#makeRoom()
     const replaced = replacedIn(this.#folder)
     const earlier = await this.#begin()
-    // New copies enter the folder one by one only if they spoil no backup there. Otherwise they
-    // wait in the draft.
+    // New copies enter the folder one by one ("in place") only if they spoil no backup there: if
+    // the folder has none, or the unfinished one that this command continues. Otherwise they wait
+    // in the draft.
     const isInPlace =
       databasesIn(this.#folder).length === 0 || (earlier.isIncomplete && this.#continues(earlier))
     try {
@@ -144,6 +145,7 @@ class BackupRun {
     }
   }
 
+  /** Runs a step for one node. A failure is recorded, so that the other nodes are still copied. */
   async #attempt(
     { node }: Target & { readonly node: string },
     step: () => Promise<void>
@@ -165,6 +167,9 @@ class BackupRun {
     this.#targets.set(id, target)
   }
 
+  /**
+   * Throws if the place of a new copy holds something that is no copy, and must not be replaced.
+   */
   #checkNames(): void {
     const own = ownCopies(this.#folder)
     for (const id of this.#targets.keys()) {

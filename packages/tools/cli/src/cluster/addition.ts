@@ -126,6 +126,7 @@ export async function addition(
   return { folder, host, files, changes, addresses, notes }
 }
 
+/** The settings of the new node: those of the newest member, with its own addresses and files. */
 function settingsFor(
   { listen, dialled, http, page }: NodeAddresses,
   members: readonly Member[],
@@ -183,6 +184,8 @@ async function readMember(file: string, folder: string): Promise<Member> {
   const given = parseSettings(await readText(file), file).filter(({ value }) => value !== null)
   const settings: Settings = Object.fromEntries(given.map(({ name, value }) => [name, value]))
   const [dialled = ''] = [...listOf(settings.announce), ...listOf(settings.listen)]
+  // `dialled` is a multiaddr such as /dns4/a.example.org/tcp/4001. Its host must not be 0.0.0.0 or
+  // ::, which other nodes cannot dial.
   const [, host, peerPort] = /^\/\w+\/([^/]+)\/tcp\/(\d+)/.exec(dialled) ?? []
   const [port, pagePort] = [settings.http, settings['http-page']].map(
     (at) => Number(/:(\d+)\/?$/.exec(String(at))?.[1]) || undefined

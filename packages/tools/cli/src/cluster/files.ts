@@ -99,6 +99,8 @@ export async function clusterFiles(plan: ClusterPlan): Promise<Map<string, strin
       // Each node names all others, so that they may start in any order, and any of them may lose
       // its disk.
       bootstrap: nodes.map((other) => other.dialled).filter((other) => other !== dialled),
+      // The default quorums need three nodes. With fewer, a write goes to all, so any one can
+      // answer a read.
       ...(nodes.length < 3 && { n: nodes.length, r: 1, w: nodes.length }),
       'secret-file': 'secret',
       http,
@@ -164,6 +166,7 @@ export function hostArgument(typed: string): string {
   )
 }
 
+/** The origin of a page at this URL. On loopback, a browser may also call it localhost. */
 function originsOf(url: string): string[] {
   return [
     ...new Set([url, url.replace('//127.0.0.1:', '//localhost:')].map((one) => new URL(one).origin))

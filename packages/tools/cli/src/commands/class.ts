@@ -100,6 +100,7 @@ function addStatus(parent: Command, terminal: Terminal): Command {
       if (!options.json) warnOfStall(terminal, status)
       const { failures, outdated } = status
       if (failures.length > 0) {
+        // If the version before the latest was rolled back, the latest is the rollback itself.
         const advice = status.versions.at(-2)?.isRolledBack
           ? AFTER_ROLLBACK
           : 'deploy a correction, or roll back'

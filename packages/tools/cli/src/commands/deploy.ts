@@ -232,6 +232,7 @@ async function deployFiles(deploy: Deploy, files: readonly string[]): Promise<vo
   if (files.length > 1)
     command.refuseFlags(['name'], 'is for one class, and there are several files')
   const [first = ''] = files
+  // A lone word that names no file is probably the key of `halley deploy KEY FILE`.
   if (command.args.length === 1 && extname(first) === '' && !existsSync(first))
     command.error("error: missing required argument 'file'")
   const compiled = await compileAll(files, options.name).catch((error: unknown) => {

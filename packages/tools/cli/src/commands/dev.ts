@@ -166,6 +166,10 @@ async function serve(project: Project, options: DevCommand, terminal: Terminal):
   }
 }
 
+/**
+ * Runs the prompt for a single object. Each saved version of the file replaces the object's code,
+ * and the simulated clock advances with the real one.
+ */
 async function develop(file: string, options: DevCommand, terminal: Terminal): Promise<void> {
   const end = new AbortController()
   const versions = savedCode(file, end.signal)

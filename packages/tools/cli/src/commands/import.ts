@@ -81,6 +81,8 @@ export function addImport(program: Command, terminal: Terminal): void {
           hasTimers: contents?.hasTimers ?? true,
           beforeRepeat: options.ifAbsent ? undefined : saveNow
         }
+        // A pipe had no first pass, so it is reviewed as it arrives, and its keys are added to the
+        // save. With --if-absent, `notingWritten` adds only those that were stored.
         const noted = contents
           ? lines
           : noting(review.checkingPipe(lines), () => (options.ifAbsent ? undefined : save))

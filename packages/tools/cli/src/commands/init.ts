@@ -89,6 +89,8 @@ function folderArgument(path: string): string {
 }
 
 function show({ folder, files }: Scaffold): string {
+  // ABOUT lists a file by its path, by what follows the project's name (`.aso.ts`), or by its
+  // folder.
   const about = (file: string) =>
     ABOUT[file] ?? ABOUT[file.replace(basename(folder), '')] ?? ABOUT[dirname(file)] ?? ''
   return `made ${shortPath(folder)}\n${columns(files.map((file) => [file, about(file)]))}`
@@ -153,6 +155,7 @@ async function scaffold(path: string, kind: Kind): Promise<Scaffold> {
   const folder = resolve(path)
   await makeFolder(path, folder)
   const name = basename(folder)
+  // `shopping-cart` becomes `ShoppingCart`.
   const type = name.replace(/(?:^|-)(.)/g, (_, first: string) => first.toUpperCase())
   const { version, copy } = await halleyFor(folder).catch(async (error: unknown) => {
     // The folder is new, and would block another attempt.

@@ -226,6 +226,10 @@ function showProgress(share: number, terminal: Terminal): void {
   )
 }
 
+/**
+ * The error for a crawl that no node has answered.
+ * @param why the crawler's failure code. Some codes mean that it could not even send a request
+ */
 function silent(bootstrap: string, why: string): CliError {
   const wasAsked = !/^(?:OFFLINE, )?(?:NO_ROUTE|OUT_OF_RANGE|UNSUPPORTED_TRANSPORT)/.test(why)
   const finding = wasAsked ? 'nobody answers at' : 'the crawler cannot reach'

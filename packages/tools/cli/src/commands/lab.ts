@@ -277,6 +277,8 @@ async function runLab(command: Command, typed: string, terminal: Terminal): Prom
   ).finally(() => terminal.status?.(''))
   const verdicts = lab.verdictsOf(study)
   terminal.out(json ? showJson(lab, study, folder) : showStudy(lab, study, folder))
+  // A run on a real network is open if its measuring objects are still there, so that it can be
+  // continued.
   const isOpen = study.variants.some(({ results }) =>
     results.some(({ objects }) => objects?.isOpen)
   )

@@ -83,6 +83,7 @@ async function showLogs(key: string, options: LogsCommand, terminal: Terminal): 
       terminal.out(json ? JSON.stringify(line) : showLogged(line, sourceOf(line)))
     return lines.flat().length
   }
+  // The first read returns all lines that the nodes have kept.
   const kept = await ofClass.read()
   // The logs of an object with this key are read too, because an object may have the name of a
   // class. They are skipped for an instance (CLASS/ID), whose lines are in the log of its class.
@@ -202,6 +203,8 @@ class ClassLog {
         this.isFound = true
         this.#query.set('next', next)
         lines.push(...more)
+        // Before the first read, lines are expected to be gone, because a log keeps only its
+        // latest.
         if (lost && before !== null)
           this.#warn('some lines were dropped here, because they came too fast')
         const missing = silent.map((node) => node.slice(-8)).join(', ')

@@ -126,6 +126,8 @@ async function restore(
   // the backup has them.
   const upgrading = options.keepCode ? [] : await upgradingAgain(contents, await classes(), retries)
   const earlier = upgrading.flatMap(({ name }) => contents.classNamed(name) ?? [])
+  // The earlier code cannot come back if the selection lacks the class, as when keys are named, or
+  // with --if-absent, which replaces nothing.
   if (earlier.length < upgrading.length || (upgrading.length > 0 && options.ifAbsent)) {
     const names = upgrading.map(({ name }) => name).join()
     command.error(

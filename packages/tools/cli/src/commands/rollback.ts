@@ -105,6 +105,7 @@ function show(releases: readonly Release[]): string {
     // too.
     const followed = isRolledBack && releases.find((one) => one.number === release.follows)
     const before = followed || currentOf(releases.slice(0, at))
+    // A stored release may lack the list `changed`. Its classes are then compared with `before`.
     const changed = classes.filter(
       (one) =>
         release.changed?.includes(one.name) ??

@@ -191,7 +191,10 @@ async function tryFile(file: string, options: TryCommand, terminal: Terminal): P
   })
 }
 
-/** The payload of a call, or the argument of onMessage. */
+/**
+ * What the sandbox gets for a method: the payload `[method, ...args]` of a call, or with --from the
+ * argument of onMessage.
+ */
 function payloadOf(
   [method, ...args]: readonly [string, ...Value[]],
   from: string | undefined

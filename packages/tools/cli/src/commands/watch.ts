@@ -100,7 +100,8 @@ export async function* changesAt(
   let hasAnswered = false
   // Whether the present outage has been reported.
   let hasWarned = false
-  // The timeouts in this outage, not counting its first failure. Each gives the next node longer.
+  // The timeouts in this outage, not counting its first failure. Each doubles the time that the
+  // next node has for its first state.
   let timeouts = 0
   for (let turn = 0; ; turn++) {
     const node = nodes[turn % nodes.length] as string

@@ -41,6 +41,8 @@ async function bookOnBothSides(
   await network.advance('5s')
   const { replicas } = await first.inspect('seat')
   const isHolder = ({ id }: TestNode) => replicas.some(({ node }) => node === id)
+  // Two of the three nodes with a copy. `few` is cut off, together with a node that has none, and
+  // `many` stays with the majority.
   const [few, many] = network.nodes.filter(isHolder) as [TestNode, TestNode]
   narrator.chapter(`Split five simulated nodes, and book an ${kind} seat on both sides`)
   network.partition([few, network.nodes.find((node) => !isHolder(node)) as TestNode])

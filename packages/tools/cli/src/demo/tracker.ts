@@ -23,11 +23,13 @@ interface Answer {
 /** Announces one peer in each city, and returns what the tracker then offers to some of them. */
 export async function askTracker(code: string): Promise<readonly Answer[]> {
   const { createTestNetwork } = await import('@halley/testing')
+  // The nodes are called n0, n1 and so on. The latency of one way is half the distance.
   const cityOf = (node: string) => CITIES[Number(node.slice(1))] as City
   const latencyMs = (from: string, to: string) =>
     Math.hypot(cityOf(from).x - cityOf(to).x, cityOf(from).y - cityOf(to).y) / 2
   const network = await createTestNetwork({ nodes: CITIES.length, latencyMs, story: false })
   try {
+    // The nodes need time to measure their coordinates.
     await network.advance('5m')
     await network.nodes[0]?.put('swarm', { code })
     const announce = async (nodes: typeof network.nodes) => {

@@ -21,7 +21,7 @@ export interface RecordCall {
   readonly id: string
   /** The arguments as JSON. */
   readonly args: unknown
-  /** The columns with a type whose cells are empty. */
+  /** The columns that --types names, and whose cells are empty in this record. */
   readonly emptyColumns: readonly string[]
 }
 
@@ -55,6 +55,7 @@ export async function* readCalls(
     ...pattern.id.matchAll(FIELD).map(([, field]) => field as string),
     ...args.flatMap((one) => ('field' in one && one.field !== WHOLE_RECORD ? one.field : []))
   ]
+  // The named fields that no record has had so far.
   const absent = new Set(named)
   let number = 0
   for await (const record of readRecords(file, named, types, warn)) {

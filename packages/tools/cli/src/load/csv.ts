@@ -124,6 +124,7 @@ function headerWith(named: readonly string[], head: string, warn: Warn): Start {
  */
 function firstLineOf(head: string, warn: Warn): Start {
   const lines = head.split('\n')
+  // A line that has only separators counts as blank. Excel's first line `sep=;` is skipped too.
   const at = lines.findIndex((line) => /[^\s,;|]/.test(line) && !/^"?sep=/i.test(line))
   const [first = '', second = '', third = ''] = lines
     .slice(at)
@@ -131,6 +132,7 @@ function firstLineOf(head: string, warn: Warn): Start {
   const header = findHeader(first, (cells) => cells.some(Boolean))
   if (header === undefined) throw atLine(1, 'the file has no header')
   const remedy = 'name a column of the header, as in --types NAME=text'
+  // A line with one cell, above a line with separators, is probably a title.
   if (header.cells.length === 1 && /[;\t|]/.test(second))
     throw atLine(at + 1, `this may be a title; ${remedy}`)
   // Names seldom have digits, and data mostly has. So the second line may be the real header.

@@ -136,6 +136,8 @@ class Load {
 
   async run(calls: () => AsyncIterable<RecordCall>): Promise<void> {
     const { total, progress } = this.#parts
+    // A file is compared with the progress before any call is made. A pipe can be compared only
+    // record by record, in `#startAll`.
     if (total !== undefined && progress.hasBegun)
       for await (const call of calls()) this.#checkUnchanged(call)
     const stop = stopRequest()
@@ -231,6 +233,8 @@ class Load {
   /** Reports the failure of one call. @throws CliError if it ends the load */
   #outcomeOf(error: CliError, call: RecordCall): Outcome {
     const { options, terminal } = this.#parts
+    // `causeOf` is undefined if the call itself is at fault. After such a refusal the load
+    // continues, and also if the cluster cannot tell whether the call ran (`isRemembered`).
     const isRefusal = causeOf(error) === undefined
     if (isOfAllRecords(error) || !(isRefusal || isRemembered(error))) throw error
     const isFirstRefused = error.code === 'ARGUMENTS_INVALID' && call.number <= FIRST_RECORDS

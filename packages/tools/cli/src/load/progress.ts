@@ -54,6 +54,8 @@ export class Progress {
   static async open(file: string): Promise<Progress> {
     let handle: FileHandle
     try {
+      // The first open creates the file if necessary. The second is needed because a file in append
+      // mode cannot be written at a position.
       await (await open(file, 'a')).close()
       handle = await open(file, 'r+')
     } catch (error) {

@@ -78,6 +78,8 @@ export async function runNode(
     ...rest
   } = options
   const { warnings = [], ...own } = rest
+  // SERVERS tells the node which servers this process will open, so that it can refuse to start if
+  // one would be exposed without protection.
   const node = { ...own, [SERVERS]: serversOf(http).concat(application?.server ?? []) }
   // createNode checks this too, but the UDP ports are reserved before it runs.
   refuseExposure(node)

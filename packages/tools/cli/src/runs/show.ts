@@ -138,7 +138,10 @@ function cell(text: string): string {
     : line
 }
 
-/** The names are not shortened, because the end of a URL often tells which payment it is. */
+/**
+ * Lists the names of steps. They are not shortened as in the timeline, because the name of a
+ * request is its URL, whose end often tells which payment it is.
+ */
 function showSteps(steps: RunStatus['refused']): string | undefined {
   return steps?.map(({ name }) => printableLine(name)).join(', ')
 }

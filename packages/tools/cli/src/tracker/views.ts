@@ -97,7 +97,11 @@ async function countSwarms(target: Target, hashes: readonly string[]): Promise<S
 
 const SWARM_HEADS = ['info-hash', 'seeds  ', 'leechers', 'completed', 'source']
 
-/** The last two columns appear only if they have something to say. @param paths by info-hash */
+/**
+ * The table of swarms. It has the column `policy` only if some swarm is refused, and `file` only if
+ * `.torrent` files were named.
+ * @param paths those files, by info-hash
+ */
 function showSwarms(swarms: SwarmsPage['swarms'], paths: Torrents['paths'] = new Map()): string {
   const [hasRefused, hasFiles] = [
     swarms.some(({ refused }) => refused !== undefined),

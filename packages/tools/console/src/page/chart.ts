@@ -90,6 +90,7 @@ export function drawChart(
 
 /** The pixels that an axis needs for these labels. */
 function widthOf(labels: readonly string[]): number {
+  // A margin, and about 7 pixels for each character, of which there is room for at least 6.
   return 16 + 7 * Math.max(6, ...labels.map(({ length }) => length))
 }
 

@@ -183,6 +183,7 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
     }
   }, [code, key])
   const [trialError, setTrialError] = useState<TrialAnswer['error']>()
+  // The editor marks the error of the load, or else of the last trial, if it has a line.
   const wrong = checked?.error ?? trialError
   const fault = wrong?.line === undefined ? undefined : { ...wrong, line: wrong.line }
   const shownExample =
@@ -200,6 +201,8 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
                 value={shownExample}
                 onChange={({ currentTarget }) => {
                   const example = EXAMPLES.find(({ name }) => name === currentTarget.value)
+                  // The menu keeps showing the present draft, because the user may decline to
+                  // replace it.
                   currentTarget.value = shownExample
                   if (example !== undefined)
                     replaceDraft(draftOf(sourceOf(example)), `the example “${example.name}”`)
@@ -301,6 +304,8 @@ function Trials(props: {
   const run = async (form: FormData) => {
     const given = String(form.get('given') ?? '')
     const { user, claims } = acting()
+    // The properties of the trial, each as JSON. An upgrade gets the state so far as `previous`.
+    // What the user has typed comes last, and so overrides the defaults for an upgrade and a merge.
     const values = {
       ordered: String(ordered),
       ...(user !== undefined && { user: JSON.stringify(user) }),

@@ -34,6 +34,7 @@ export function ignoreDoubleClicks(): void {
   let wasDecisive = false
   const check = (event: MouseEvent) => {
     const isDecisive = (event.target as Element).closest(DECISIVE) !== null
+    // `detail` counts the clicks in quick succession, and is 0 for the keyboard.
     if (event.detail <= 1) wasDecisive = isDecisive
     else if (wasDecisive || isDecisive) {
       event.preventDefault()

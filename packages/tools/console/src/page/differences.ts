@@ -25,6 +25,10 @@ export function differences(values: readonly unknown[], max = MAX_DIFFERENCES): 
   return found
 }
 
+/**
+ * Descends into the values for as long as all are of one kind: lists, objects, maps or sets. The
+ * keys of maps and the elements of sets are matched by their text (`inline`).
+ */
 function* compare(values: readonly unknown[], path: string): Generator<Difference> {
   if (values.every((value) => Object.is(value, values[0]))) return
   if (values.every(Array.isArray)) {
@@ -78,6 +82,8 @@ function keysOf(maps: readonly Map<string, unknown>[]): Set<string> {
  */
 function unshared(lists: readonly (readonly unknown[])[]): Map<number, unknown>[] {
   const texts = lists.map((list) => list.map(inline))
+  // `moved` has the items of each list that are not at the same index in all lists. Such an item is
+  // shared if every list has it among its moved ones.
   const moved = texts.map((own) =>
     [...own.entries()].filter(([at, text]) => texts.some((other) => other[at] !== text))
   )
@@ -105,6 +111,7 @@ function excerpts(texts: readonly string[]): string[] {
   let [start, end] = [0, 0]
   while (start < shortest && isCommon(start)) start++
   while (end < shortest - start && isCommon(-1 - end)) end++
+  // The characters to cut off at each end. A short common part is kept whole.
   const [head = 0, tail = 0] = [start, end].map((common) =>
     common > 2 * CONTEXT ? common - CONTEXT : 0
   )

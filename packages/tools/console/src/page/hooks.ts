@@ -136,6 +136,7 @@ export function useLoaded<T>(
   // The number of the latest load. The result of an earlier one is dropped.
   const latest = useRef(0)
   const inFlight = useRef(0)
+  // For a costly load: when polling may continue, and how long the last load took.
   const pauseUntil = useRef(0)
   const tookMs = useRef(0)
   const inputsKey = JSON.stringify(inputs)
@@ -172,6 +173,7 @@ export function useLoaded<T>(
       latest.current++
     }
   }, [reload])
+  // Loads again after each request of the user: at once, and after SETTLE_MS.
   useEffect(() => {
     if (isFixed) return
     let timer: ReturnType<typeof setTimeout> | undefined
@@ -187,6 +189,7 @@ export function useLoaded<T>(
     }
   }, [reload, isFixed])
   const { value: previous, loadedAt, error, isLate = false } = state
+  // Polling. A load without an interval is polled only while it fails with an error that may pass.
   const intervalMs = everyMs ?? (error?.isFinal === false ? RETRY_MS : undefined)
   useEffect(() => {
     if (intervalMs === undefined) return
@@ -202,6 +205,8 @@ export function useLoaded<T>(
       document.removeEventListener('visibilitychange', again)
     }
   }, [reload, intervalMs])
+  // A stale value is entered in `staleValues`, for the banner of the page. The ref `latest` serves
+  // as its key.
   const staleSince = isLate || error !== undefined ? loadedAt : undefined
   useEffect(() => {
     if (staleSince === undefined) return

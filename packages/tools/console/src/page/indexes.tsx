@@ -173,6 +173,7 @@ const BOUNDS: Record<string, string> = { '>': 'gt', '>=': 'gte', '<': 'lt', '<='
 function whereOf({ definition: { key, types = {} } }: Index, form: FormData): string {
   const parts = form.getAll('part').flatMap((typed, at) => {
     const [field = '', text] = [key[at], String(typed).trim()]
+    // A field that is declared as text or as a date needs no quotes: `12` is then the text "12".
     const isText = (value: string) =>
       /^(?:string|date)$/.test(types[field] ?? '') && !/^(?:"|null$)/.test(value)
     const read = (value: string) => (isText(value) ? JSON.stringify(value) : jsonOf(value))

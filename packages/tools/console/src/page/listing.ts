@@ -62,7 +62,8 @@ export async function listEntries(
     }
     after = page.next
     if (after === undefined) break
-    // If the response ended inside a group, skip the rest of that group.
+    // If the response ended inside a group, skip the rest of that group. That is impossible if the
+    // cursor would be too long for a key, or if it is beyond the point to skip to already.
     const group = entries.get(groupOf(after) ?? '')
     if (
       group === undefined ||

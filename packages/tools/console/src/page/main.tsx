@@ -125,6 +125,7 @@ function TokenForm({ reload }: { readonly reload: () => Promise<void> }) {
         class="card stack"
         onSubmit={(form) => {
           setToken(String(form.get('token')).trim())
+          // If the node accepts the token, the reload removes this form.
           setWrong(true)
           void reload()
         }}

@@ -76,6 +76,7 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
   const members = seen.value.members.map((member) => withHealth(member, health))
   const holders = copies.value?.holders ?? []
   const groups: readonly GroupView[] = health.previous?.groups ?? []
+  // Only then are the copies on the nodes nearest to the key, so that its position means something.
   const isByDistance = status.placement === 'xor' && !isOrdered(name)
   const space: KeySpace = {
     nodes: members.map((member) => ({ ...member, name: nameOf(member.id, status.id) })),
@@ -236,6 +237,7 @@ function withHealth(member: Member, health: Loaded<HealthView | undefined>): Mem
   const ailment =
     member.isUp || member.connected ? ailmentOf(member.id, health.previous) : undefined
   if (ailment !== undefined) return { ...member, isUp: true, ailment }
+  // The report may also know that a node is down while this node's list still has it as up.
   const missed = health.value?.problems.find(({ kind }) => kind === 'node-down')
   return missed?.nodes.includes(member.id) ? { ...member, isUp: false } : member
 }

@@ -274,6 +274,7 @@ const RUNS: Readonly<Record<string, string>> = {
 const ADDED = ['onGet', 'onMerge']
 
 function explain(handlers: readonly string[], code: string | undefined) {
+  // A handler counts as added if the code is known, and does not mention it.
   const isAdded = (handler: string) => ADDED.includes(handler) && code?.includes(handler) === false
   const runs = handlers.filter((handler) => Object.hasOwn(RUNS, handler) && !isAdded(handler))
   return (

@@ -79,6 +79,8 @@ export function Play() {
     value: putOf(0),
     puts: 0
   })
+  // Counts the clicks on “Restore the example”. It is the editor's `version`, so each replaces the
+  // text.
   const [restores, setRestores] = useState(0)
   const workerClient = useRef<WorkerClient<Step, PlayAnswer>>(undefined)
 
@@ -258,6 +260,7 @@ function describeStep({ do: what, node, value, ms = 0 }: Step): string {
   }[what]
 }
 
+/** The banner that says whether the copies agree. */
 function Alike({ world }: { readonly world: World }) {
   const { sentence, isGood = false } = verdictOn(world)
   return (

@@ -279,6 +279,8 @@ const SHOWN = 200
  */
 function Timeline({ path, status }: { readonly path: string; readonly status: RunStatus }) {
   const [limit, setLimit] = useState(SHOWN)
+  // `wanted` is the stage of the run for which the timeline is loaded. It catches up with `status`
+  // only when that load has ended, with a value or an error.
   const stage = ({ updatedAt, state, steps }: RunStatus) => `${updatedAt} ${state} ${steps}`
   const [wanted, setWanted] = useState(stage(status))
   const { value, previous, error } = useLoaded(
@@ -287,6 +289,7 @@ function Timeline({ path, status }: { readonly path: string; readonly status: Ru
   )
   if ((value ?? error) !== undefined && wanted !== stage(status)) setWanted(stage(status))
   const end = status.endedAt ?? Math.max(wallMs(), status.updatedAt)
+  // A time as a percentage of the run's duration, for the position and the width of a step's bar.
   const share = (ms: number) => `${(100 * Math.max(0, ms)) / Math.max(1, end - status.startedAt)}%`
   const row = (
     { step, kind, name, at, state, endedAt, until, detail, by }: Json,

@@ -75,6 +75,8 @@ export async function findBackups(folder: string, own: Cluster): Promise<Backup[
       groups ??= own.groups()
       if (cluster !== (await groups)) continue
     }
+    // A complete export ends with the line {"end":true,…}, without "incomplete"
+    // (../import/read.ts).
     const [last] = /\n\{"end":true,[^\n]*\}\s*$/.exec(ends.tail) ?? []
     const isComplete = last?.includes('"incomplete"') === false
     if (part === undefined) backups.push({ at, file, bytes: ends.bytes, isComplete })

@@ -77,6 +77,7 @@ type Page = Omit<ExportPage, 'objects'> & {
  */
 const CHECKED_BEYOND_MS = 3_000
 
+/** Runs one export, and keeps count of what its output has. */
 export class Collector {
   readonly #retries: Retries
   readonly #ordered: boolean | undefined
@@ -114,6 +115,7 @@ export class Collector {
   /**
    * Writes the export: the pages, the check, and the last line. `doubts` lists the reasons why
    * objects may be missing.
+   * @param from where a resumed export continues
    */
   async collect(
     output: Pick<Output, 'write'>,
@@ -135,6 +137,8 @@ export class Collector {
     }
     let received = 0
     // Whether the pages have covered as many records as the node has counted. Then none is missing.
+    // The node sends `total` only in that case. A resumed export has not `received` the earlier
+    // pages, so it makes the check all the same.
     let isCounted = false
     while (checkpoint.next !== undefined) {
       const { ordered } = checkpoint
@@ -224,6 +228,8 @@ export class Collector {
         // Objects that were written after the export began are left out. Otherwise the check would
         // never end while clients keep writing.
         if (writtenAt > beganAt + CHECKED_BEYOND_MS || this.#keys.has(key)) continue
+        // `writtenAt` may come from another node's clock, so only an object that is older by more
+        // than the skew surely existed when the export began.
         const isAdded = await addIfMissing(key)
         if (isAdded && writtenAt < beganAt - CLOCK_SKEW_MS) skipped++
       }

@@ -65,9 +65,10 @@ const PAUSE_MS = { first: 5_000, look: 60_000, failure: 300_000 }
 /** A backup leaves this much of its disk free, because the database may be on the same one. */
 const RESERVE_BYTES = 100_000_000
 
+/** Thrown by `#checkPeers`. It has a class of its own, because `#run` retries it sooner. */
 class TooFewNodes extends Error {}
 
-/** The times of the backups to delete. */
+/** The times of the backups to delete. Ages are counted from the latest backup, not from now. */
 export function thinnedOut(times: readonly number[], keepMs: number): number[] {
   const sorted = times.toSorted((a, b) => a - b)
   const latest = sorted.at(-1) ?? 0
@@ -92,6 +93,8 @@ function crowdedOut(backups: readonly Backup[], bytes: number): Backup[] {
   const left = backups.toSorted((a, b) => a.at - b.at)
   const gone: Backup[] = []
   for (let freed = 0; freed < bytes;) {
+    // `gaps[i]` is the gap that deleting `left[i + 1]` would leave: from `left[i]` to
+    // `left[i + 2]`.
     const gaps = left
       .slice(2, 1 - ALWAYS_KEPT)
       .map((next, before) => next.at - (left[before] as Backup).at)
@@ -198,7 +201,11 @@ export class ScheduledBackups {
     })
   }
 
-  /** @param earlier the backups before the one that has just been written */
+  /**
+   * Deletes the complete backups that `thinnedOut` names. An incomplete one cannot stand in for a
+   * complete one, so it takes no part in that choice, and is deleted only for its age.
+   * @param earlier the backups before the one that has just been written
+   */
   async #thinOut(earlier: readonly Backup[]): Promise<void> {
     const { keepMs, sparedBefore = 0 } = this.#options
     const backups = earlier.filter(({ at }) => at >= sparedBefore)
@@ -235,6 +242,8 @@ export class ScheduledBackups {
    */
   #checkPeers(): void {
     const { peers, quorum } = this.#node.status()
+    // Each write is on W of its N homes, so among any N - W + 1 homes, one has it. That many nodes
+    // are needed, and this node is one of them.
     if (peers < quorum.n - quorum.w) throw new TooFewNodes('too few nodes are connected')
   }
 
@@ -270,7 +279,10 @@ function unlessUnreachable(error: unknown): undefined {
 
 const SILENT = { out: () => {}, err: () => {}, colour: false }
 
-/** Asks the gateway of this process, which needs neither a token nor a certificate. */
+/**
+ * Asks the gateway of this process, which needs neither a token nor a certificate. Every request is
+ * sent as a GET, which is all that an export needs.
+ */
 class OwnNode extends Retries {
   readonly #gateway: Gateway
   readonly #signal: AbortSignal

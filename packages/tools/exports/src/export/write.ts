@@ -124,7 +124,10 @@ function streamOutput(handle: FileHandle): Output {
   }
 }
 
-/** @param length the bytes written so far, without the checkpoint */
+/**
+ * The output to a regular file, through its draft FILE.part.
+ * @param length the bytes written so far, without the checkpoint. Above 0 only for a resumed draft
+ */
 async function draftOutput(handle: FileHandle, target: string, length: number): Promise<Output> {
   const part = partOf(target)
   let hasCheckpoint = length > 0
@@ -144,6 +147,8 @@ async function draftOutput(handle: FileHandle, target: string, length: number): 
       await checkOwnership()
       const mark = Buffer.from(checkpoint === undefined ? '' : JSON.stringify({ checkpoint }))
       const page = joined(lines, mark)
+      // The truncation removes the previous checkpoint. If the append then fails, the draft cannot
+      // be resumed.
       hasCheckpoint = false
       await handle.truncate(length)
       await handle.appendFile(page)

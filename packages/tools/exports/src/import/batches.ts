@@ -30,7 +30,8 @@ const GATHER_MS = 20
 const [START, COMMA, END] = [Buffer.from('{"objects":['), Buffer.from(','), Buffer.from(']}')]
 
 /**
- * A node refuses a body with more bytes, or with more JSON values, of which each takes two bytes.
+ * A node refuses a body with more bytes, or with more JSON values. A value takes at least two bytes
+ * with its comma, so the values of a body up to twice that length need not be counted.
  */
 const BODY = { bytes: 24 * 1024 * 1024, values: 4 * 1024 * 1024 }
 
@@ -91,6 +92,7 @@ export class Batches {
     const request: ApiRequest = { method: 'POST', path: this.#path, body, isOneOfMany: true }
     let results: readonly Imported[] = []
     try {
+      // A batch of one saves nothing, so its object is left to be sent alone.
       if (batch.length > 1) results = (await ask(this.#target, request)).body.results as Imported[]
     } catch (error) {
       if (!(error instanceof CliError)) throw error
@@ -100,6 +102,7 @@ export class Batches {
   }
 }
 
+/** A window is a group of lines or sends that go to the node together. It ends at this size. */
 export const WINDOW_BYTES = 1_000_000
 
 /**

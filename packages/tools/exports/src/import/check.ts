@@ -77,6 +77,7 @@ export async function checkImport(
       isFirstWindow = false
     }
   } catch (error) {
+    // The file lacks the key of --after.
     throw hasCode(error, 'KEY_ABSENT') && error.details.key === options.after
       ? unchanged(error)
       : error
@@ -88,8 +89,8 @@ export async function checkImport(
     await checkSends(sends, retries).catch(async (error: unknown) => {
       if (!hasCode(error, 'NOT_A_HOME') || !(await isPartial(contents, retries, options)))
         throw error
-      // A partial import leaves out the sends that wait (sends.ts), so it needs no permission for
-      // them.
+      // NOT_A_HOME says that the node lacks the permission to store the sends. A partial import
+      // leaves out those that wait (sends.ts), so only the failed ones are checked again.
       await checkSends(
         sends.filter((send) => 'failure' in send),
         retries
@@ -144,7 +145,11 @@ async function isPartial(
  */
 class OrderCheck {
   readonly sends: object[] = []
-  /** For each object whose rows have begun: the part that has to come next. */
+  /**
+   * The rows of a large object come in several lines, which share a `series` and count their `part`
+   * from 0 (node/backups/src/rows.ts). For each object whose rows have begun, this has the
+   * `SERIES PART` that has to come next.
+   */
   readonly #expected = new Map<string, string>()
   /**
    * The first hand-written line for each name of a class. If the line is ordered, the name has the
@@ -172,6 +177,7 @@ class OrderCheck {
       )
     if (isRowsPart(object)) return void this.#expected.set(key, `${series} ${Number(part) + 1}`)
     this.#expected.delete(key)
+    // A hand-written line that could become an instance has none of these fields (instances.ts).
     if ('owner' in object || 'versions' in object || 'code' in object) return
     const name = key.startsWith(RESERVED_PREFIX) ? '' : classOf(key)
     if (isClassName(name))

@@ -46,6 +46,9 @@ export async function prepareInstances(
   warn: (text: string) => void
 ): Promise<() => Promise<void>> {
   const deployed = new Map((await classesFor(contents, retries)).map((view) => [view.name, view]))
+  // `lacking` names the classes whose imported instances have code that is not deployed. An import
+  // of named keys does not include the file's classes, so those are read separately (`whole`), and
+  // `added` are the objects that store the lacking ones.
   const lacking = [...contents.hashes].flatMap(([name, hashes]) =>
     hashes.isSubsetOf(new Set(deployed.get(name)?.versions.map(({ hash }) => hash))) ? [] : name
   )
@@ -144,6 +147,7 @@ export async function* noticingMistakes(
 function nestedField(state: unknown): string | undefined {
   const hasParts = (value: unknown): boolean => {
     if (!isPlainObject(value)) return Array.isArray(value) && value.length > 0
+    // The JSON form of a Map, a Set or a Date is {"$object": [TYPE, CONTENT]}.
     if (Array.isArray(value.$object)) return hasParts(value.$object[1])
     return Object.keys(value).some((name) => !name.startsWith('$'))
   }
@@ -164,6 +168,7 @@ export async function classesIfAvailable(retries: Retries): Promise<ClassView[]>
   return (await classesIfKnown(retries)) ?? []
 }
 
+/** The deployed classes, or undefined if they cannot be listed at the moment. */
 export function classesIfKnown(retries: Retries): Promise<ClassView[] | undefined> {
   return deployedClasses({ ask: retries.askAtMostOnce.bind(retries) }).catch((error: unknown) => {
     if (!isTransient(error)) throw error
@@ -177,6 +182,7 @@ async function obstacleOf(
   { name, ordered, isWorkflow, versions }: ClassView,
   retries: Retries
 ): Promise<string | undefined> {
+  // An object of the other kind is in another key space, and so is in nobody's way.
   if (ordered !== ((object as Exported).ordered === true)) return undefined
   const [stub] = stubsOf(object as Exported)
   if (stub !== undefined) {
@@ -188,6 +194,8 @@ async function obstacleOf(
   // A line without `owner` is hand-written, and the node makes it an instance.
   if (!versionsOf(object as Exported).every((version) => 'owner' in { ...version }))
     return undefined
+  // The line is an exported object that is no instance. If the cluster has such an object under the
+  // key already, the import makes nothing worse.
   const present = await exported(retries, key, ordered)
   if (present !== undefined && stubsOf(present).length === 0) return undefined
   return `this object blocks an instance of ${name}. Import it without "owner" to make it that instance`

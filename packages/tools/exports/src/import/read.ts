@@ -49,6 +49,8 @@ interface Section {
 }
 
 /**
+ * Yields the selected objects and sends of the file, and what its first and last line say about the
+ * export (`Remark`).
  * @param warn receives the reasons why objects may be missing from a file that is valid
  * @throws CliError FILE_UNREADABLE; FILE_INVALID if the file is empty, was cut off, or has a line
  *   that is not an object; KEY_ABSENT
@@ -60,6 +62,7 @@ export async function* readExport(
 ): AsyncGenerator<ObjectToStore | SendToStore | Remark> {
   const name = inputName(file)
   const wanted = new Set(keys)
+  // The named keys that the file has not shown yet.
   const missing = new Set(keys)
   let last = 0
   let skipped = 0

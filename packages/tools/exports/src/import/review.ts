@@ -56,7 +56,10 @@ export class Review {
   readonly #isSaved: boolean
   /** The lines that are imported. */
   readonly #contents = new Contents()
-  /** All lines, also those of keys that were not named. */
+  /**
+   * The file's side of the comparison with `Before.ledger`: all its lines, also those of keys that
+   * were not named.
+   */
   readonly #saved = new Ledger(() => true)
   /** The catalog of the file, even if only some keys are imported. */
   readonly #catalog = new Contents()
@@ -114,6 +117,8 @@ export class Review {
     if (!before?.classes.length) return
     await this.#attempt('what has stayed', async () => {
       const classes = await deployedClasses(retries)
+      // A class that existed before may now have misfits if the import has brought instances with
+      // other code than it gives out, or has changed its code.
       const mayMisfit = (view: ClassView): boolean => {
         const former = before.classes.find(({ name }) => name === view.name)
         const hashes = contents.hashes.get(view.name) ?? new Set()
@@ -184,6 +189,9 @@ export class Review {
       await this.#before
     }
     if (!object.ordered || ifAbsent) return
+    // Two kinds of line are checked one by one: the list of releases, and an object without a class
+    // whose code uses messages. The latter gets one warning in all, and a failed check counts as
+    // that.
     if (line.key === `${RESERVED_PREFIX}releases`)
       await this.#attempt('the page', () => this.#checkPage(object))
     else if (
@@ -221,6 +229,7 @@ export class Review {
     return { classes, links, ledger }
   }
 
+  /** Warns if the import has workflows, and names the unfinished runs that it replaces. */
   async #checkRuns(): Promise<void> {
     const before = await this.#before
     const isWorkflow = (name: string) =>
@@ -232,6 +241,10 @@ export class Review {
     this.#warn(movedOn([...names].filter(isWorkflow).sort(), runs.sort()))
   }
 
+  /**
+   * Warns if instances that stay may have exchanged messages with those that the import replaces,
+   * and if it rewinds runs. With --if-absent, an instance that the cluster has stays.
+   */
   async #checkTransfers(): Promise<void> {
     const before = await this.#before
     // An empty cluster has nothing that could stay or go back.

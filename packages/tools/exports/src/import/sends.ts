@@ -118,12 +118,13 @@ export class SendsImport {
   /** Begins the pause, or continues that of an interrupted import, and handles its lapse. */
   async #takePause(): Promise<HeldCut> {
     const [retries, resumption] = [this.#retries, this.#resumption]
+    // A hand-written file has no source from which to derive an id.
     const id = this.#source && sha256(JSON.stringify(this.#source)).slice(0, 16)
     if (id === undefined) return HeldCut.take(retries, 'import')
     const named = await HeldCut.take(retries, 'import', id, resumption === undefined)
     if (named.isIntact) return named
-    // The pause has lapsed. A further resume must notice that too, so this attempt continues under
-    // another id.
+    // The pause has lapsed. A further resume must notice that too, so this attempt ends the pause
+    // with the derived id, and continues under a new one.
     const pause = await HeldCut.take(retries, 'import')
     await named.end()
     if (!resumption?.hasTimers) return pause

@@ -178,6 +178,10 @@ async function* objectsAfter(
     throw new CliError('KEY_ABSENT', `there is no object ${key} to resume after`, { key })
 }
 
+/**
+ * Sends the objects in rounds: it starts objects until a batch is full, and then waits for them
+ * all. The first failure ends the upload after its round.
+ */
 class Upload {
   readonly done: StoreCounts = { imported: 0, kept: 0, expired: 0 }
   /** Whether --if-absent has kept an ordered object. */
@@ -275,6 +279,7 @@ class Upload {
       this.#retries.post<Imported>(this.#path, asJson(json)).catch(unless('PRECONDITION_FAILED'))
     const stored = batched?.versions === undefined ? await alone() : batched
     if (stored === undefined) return 'kept'
+    // The node makes no version of an object whose lifetime has ended.
     return stored.versions?.length === 0 ? 'expired' : 'imported'
   }
 }

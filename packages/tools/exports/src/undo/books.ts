@@ -107,6 +107,9 @@ export function compared(saved: Ledger, now: Ledger, sides: Sides): Books {
   const hasChanged = (key: string): boolean => saved.digests.get(key) !== now.digests.get(key)
   const waited = [...saved.sends.values()].filter(({ failure }) => failure === undefined)
   const sends = waited.flatMap((send) => {
+    // A message that has left its outbox was either delivered or cancelled. It was cancelled if an
+    // import has noted that, or if the counts of messages show that none has reached the receiver's
+    // class. Those counts cover only senders that are instances.
     const isCancelled =
       goesBack(send.from) &&
       !now.sends.has(send.send) &&
@@ -119,6 +122,7 @@ export function compared(saved: Ledger, now: Ledger, sides: Sides): Books {
   // A partner may have exchanged messages if it has changed, if a message has reached it since the
   // save, or if it has sent a new one.
   const arrived = waited.filter((send) => isInFlight(send) && !isInFlight(now.sends.get(send.send)))
+  // A saved message that an earlier undo has stored again, with the suffix AGAIN, is not new.
   const sentSince = [...now.sends].flatMap(([id, send]) =>
     isInFlight(send) && !saved.sends.has(id.replace(AGAIN, '')) ? send : []
   )
@@ -155,10 +159,14 @@ function settled(
   since: ExportedSend | undefined,
   isSender: boolean
 ): ExportedSend[] {
+  // It still waits. A sender that stays has it in its outbox already.
   if (isInFlight(since)) return isSender ? [send] : []
+  // Otherwise it has ended: with an answer, with a failure, or without a trace, which is an empty
+  // answer.
   const error = since?.failure && { code: since.failure.code, message: since.failure.message }
   const answer = since?.answer ?? (error ? { error } : {})
   if (isSender) return send.wantsAnswer ? [{ ...send, answer }] : []
+  // The receiver goes back, and so forgets the message. It gets it again, unless it had failed.
   return answer.error
     ? []
     : [{ ...send, send: send.send.replace(AGAIN, '') + AGAIN, wantsAnswer: false }]

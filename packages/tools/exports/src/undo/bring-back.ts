@@ -87,6 +87,7 @@ export async function bringBack(
 ): Promise<boolean> {
   const retries = new Retries(options, terminal)
   const contents = await Contents.of(wanted.lines())
+  // The first plan is the one that the user is asked about. The second, below, is carried out.
   const first = await planOf(wanted, contents, options, retries)
   const scope = scopeOf(first)
   const digest = () => digestOf(scope, first.goesBack, retries)
@@ -147,6 +148,8 @@ export async function bringBack(
         await confirm(command, options, terminal)
       }
       await renewHold()
+      // The spared instances are recorded before anything changes, for a repetition of this
+      // command, and for its own undo (`Sparing.before` in scope.ts).
       const spared = plan.classes.flatMap(({ scope }) => scope.spared)
       for (const save of [wanted.save, own]) await save?.note('spared', spared)
     } catch (error) {
@@ -193,6 +196,7 @@ export async function bringBack(
   })
   const result = { ...summaryOf(done, contents), changed: true }
   terminal.out(options.json ? JSON.stringify(result) : `the ${action} is complete`)
+  // Where only the code has gone back, the instances keep a newer state, which may not fit it.
   const isCodeOnly = ({ name }: ClassView) => result.code.some((one) => one.name === name)
   const codeOnly =
     result.code.length === 0 ? [] : (await deployedClasses(retries)).filter(isCodeOnly)
@@ -231,6 +235,7 @@ function classesThatGoBack({ classes, code, keys, present }: Plan): string[] {
 async function* linesOf({ lines }: Wanted, { goesBack }: Plan): AsyncGenerator<Line> {
   for await (const line of lines()) {
     if ('object' in line && !goesBack(markedKeyOf(line.object))) continue
+    // `from` is false for any line but a send.
     const from = 'send' in line && orderedKey(String(Reflect.get(line.send, 'from')))
     if (!from || ('failure' in line.send && goesBack(from))) yield line
   }

@@ -1,3 +1,6 @@
+// The classes in an export or a backup: what the file has of them (`Contents`), and how an undo or
+// a restore brings their code back (`bringBackCode`, `renumbered`).
+//
 // Each instance names the version of its class that it has. A restored instance would name an old
 // version, and so upgrade to the latest one again, through the very onUpgrade that may have spoilt
 // it. So the earlier code is deployed first, as a new version, and the instances are stored with
@@ -88,6 +91,7 @@ export class Contents {
   readonly unfinished: string[] = []
   /** Why objects may be missing. */
   readonly flaws: string[] = []
+  /** The lines that hold the code of classes, by their unmarked keys. */
   readonly sources = new Map<string, Exported>()
   #catalog: Record<string, Omit<ClassView, 'name'>> = {}
   /** Whether an ordered object has a timer. */
@@ -330,6 +334,7 @@ export async function* renumbered(
   }
 }
 
+/** Says what becomes of a class's code: `it goes from version 3 back to the code of version 2`. */
 export function showCode(saved: ClassView, now: ClassView | undefined): string {
   if (hasSameCode(saved, now)) return 'its code stays'
   const share = targetsOf(saved).length > 1 ? `, at ${saved.percent} %` : ''

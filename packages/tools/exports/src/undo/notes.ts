@@ -50,6 +50,7 @@ function stayingDeploy(
     : versions.findLast(({ deployedAt }) => deployedAt <= at)
   if (then === undefined)
     return [`${name} is new since this save, and stays; "halley class remove ${name}" removes it`]
+  // There was no deploy if the code is the same, and its rollout has not been widened.
   if (then.hash === versions.at(-1)?.hash && now.percent <= (saved?.percent ?? 100)) return []
   const own = later.find(
     ({ about }) => about.action === 'deploy' && !about.isUndone && about.classes.includes(name)
@@ -78,6 +79,8 @@ function furtherDeploy(saved: ClassView, now: ClassView): string[] {
  * code back, but what that code did to some instances is in the save, and stays.
  */
 function earlierHarm(saved: ClassView, contents: Contents): string[] {
+  // A version is left over if it is newer than the stable one, some saved instance has it, and the
+  // class no longer gave it out.
   const isLeft = ({ version, hash }: VersionView): boolean =>
     version > saved.stable &&
     contents.hashes.get(saved.name)?.has(hash) === true &&

@@ -41,10 +41,17 @@ export interface ClassCode {
   readonly isWorkflow?: boolean | undefined
 }
 
-/** A call that sends a message, with the receiver's class if the code spells it out. */
+/**
+ * A call that sends a message, with the receiver's class if the code spells it out:
+ * `comet.send("account/ann"` gives `send` and `account`. The bundler may add a number to the name
+ * `comet`.
+ */
 const SEND = /\bcomet\d*\.(send|object|workflow)\((?:["'`]([\w-]+)["'`/])?/g
 
-/** `static senders`, with its lists if the code spells them out. */
+/**
+ * `static senders`, in which a class names the classes that may send to it. The group has its lists
+ * if the code spells them out.
+ */
 const SENDERS = /(?:\bstatic |\.)senders ?= ?(\{[^{}]*\})?/g
 
 /** What a version says about its messages. */
@@ -85,6 +92,7 @@ export async function knownLinks(
 export function partnersOf(names: readonly string[], links: readonly string[][]): string[] {
   const linkedTo = (name: string): string[] => links.filter((ends) => ends.includes(name)).flat()
   const partners = new Set(names.flatMap(linkedTo))
+  // The loop also visits the names that it adds, and so finds the indirect partners.
   for (const name of partners) for (const other of linkedTo(name)) partners.add(other)
   return [...partners].sort()
 }

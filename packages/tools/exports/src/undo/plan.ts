@@ -104,6 +104,8 @@ export async function planOf(
   const keys = (await save?.keys()) ?? new Set<string>()
   const present = await deployedClasses(retries)
   const now = (name: string) => present.find((view) => view.name === name)
+  // Classes go back in two ways: whole (`named`), or as far as an import has written their keys
+  // (`ofKeys`).
   const named = await savedClasses(contents, wanted.classes)
   const ofKeys = new Set([...keys].filter(isOrdered).map((key) => classOf(bareKey(key))))
   // Only ordered classes exchange messages.
@@ -170,6 +172,8 @@ export async function planOf(
     senders.length > 0,
     retries
   )
+  // An undo that changes no object is no risk to messages. A flaw of the save, which says that its
+  // sends may disagree with its objects, is a risk only if there are partners.
   const isIdle =
     keys.size === 0 && classes.every(({ scope }) => scope.restored + scope.deleted.length === 0)
   const flaw = partners.length > 0 ? save?.about.flaw : undefined
@@ -229,6 +233,10 @@ function hasWhole({ save }: Wanted, contents: Contents, name: string): boolean {
   return contents.hasClasses && contents.classNamed(name) === undefined
 }
 
+/**
+ * The warning that a transfer may break, if any. It advises --all if that would take back all
+ * instances at risk.
+ */
 function riskOf(books: Books, mayGoBack: (name: string) => boolean): string | undefined {
   const fixed = [...new Set(books.atRisk.map(bareKey).map(classOf))].filter(
     (name) => !mayGoBack(name)

@@ -50,6 +50,8 @@ export async function contextsOf({ keys, present }: Plan, retries: Retries): Pro
     // A damaged object is replaced without a condition, which may be its repair.
     if (reply === 'STORAGE_FAILED') return
     const exists = typeof reply === 'object' && (reply.body.versions as Versions).some(isLive)
+    // The conditions of the header. An absent instance gets none, because the hold keeps calls from
+    // creating it.
     if (!present.some((view) => isInstanceOf(view, key)))
       contexts.set(key, exists ? (reply.context as string) : null)
     else if (exists) contexts.set(key, '*')
@@ -76,6 +78,8 @@ export async function replaceObjects(
 ): Promise<Set<string>> {
   const retries = new Retries(options, terminal)
   const deployed = await deployedClasses(retries)
+  // The candidates for deletion: the keys that an import has created, the senders whose sends have
+  // to be cancelled, and all present instances of the classes that go back.
   const newer = new Set([...plan.absent, ...plan.books.senders])
   // A call that began before the hold may have created an instance since the plan.
   for (const view of deployed.filter(({ name }) =>
@@ -85,6 +89,7 @@ export async function replaceObjects(
   const gone = [...newer].filter((key) => plan.goesBack(key) && !contents.keys.has(key))
   const kept = new Set<string>()
   await forEach(gone, async (key) => {
+    // `*` only demands that the object still exists, which does not matter for its deletion.
     const context = contexts.get(key)
     if (!(await erase(key, context === '*' ? undefined : context, retries))) kept.add(key)
   })
@@ -127,6 +132,7 @@ async function erase(
     .post('/v1/import?whileHeld=true', body)
     .catch(unless('PRECONDITION_FAILED'))
   if (stored === undefined) return false
+  // The delete must not remove a write that has followed the plain value.
   const condition = ifMatch === undefined ? {} : { ifMatch: String(stored.context) }
   const path = withQuery(objectPath(key, '', ordered), condition)
   await retries.ask({ method: 'DELETE', path }).catch(unless('NOT_FOUND', 'PRECONDITION_FAILED'))

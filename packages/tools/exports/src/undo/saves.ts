@@ -138,7 +138,10 @@ export class Save {
     return join(this.folder, 'keys.jsonl')
   }
 
-  /** @throws CliError FILE_UNWRITABLE */
+  /**
+   * Appends to keys.jsonl.
+   * @throws CliError FILE_UNWRITABLE
+   */
   noteKeys(keys: Iterable<string>): void {
     const text = Array.from(keys, (key) => `${JSON.stringify(key)}\n`).join('')
     try {
@@ -148,6 +151,7 @@ export class Save {
     }
   }
 
+  /** The marked keys that the import or the restore has written. */
   async keys(): Promise<Set<string>> {
     const keys = new Set<string>()
     if (existsSync(this.#keysFile))
@@ -347,6 +351,7 @@ async function partnersIn(
   const present = await deployedClasses(retries)
   if (keys !== 'unknown' && !present.some(({ name }) => names.has(name))) return {}
   const traffic = await trafficOf(retries)
+  // A pipe may replace any instance, so every class counts as a partner.
   if (keys === 'unknown') return { partners: present, traffic }
   const partners = partnersOf([...names], await knownLinks(present, traffic, retries, coming))
   return {
@@ -355,6 +360,10 @@ async function partnersIn(
   }
 }
 
+/**
+ * Exports the scope to the file. Resolves to the export's totals, and whether it has a waiting
+ * message.
+ */
 async function write(file: string, scope: Scope, retries: Retries, terminal: Terminal) {
   const output = await openOutput(file, terminal)
   try {

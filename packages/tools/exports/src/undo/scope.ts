@@ -71,6 +71,7 @@ export async function scopeOf(
     const others = otherVersions(now, key, saved.stable, targetsOf(saved)[0]?.hash)
     // An instance that is gone is spared only if no other code can have reached it.
     if (version === undefined) return others.length === 0
+    // An instance that an earlier attempt has spared stays spared, unless it now has other code.
     if (sparing.before.has(key)) return !others.includes(version)
     // An instance whose version is below all of `others` never had them. That is certain only if
     // all nodes answered, since a silent one may have a newer copy.

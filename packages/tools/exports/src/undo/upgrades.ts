@@ -34,6 +34,8 @@ async function hasOnUpgrade(code: string): Promise<boolean> {
   // Loaded only here, so that the other commands start faster.
   const { evaluate } = await import('halley/internal')
   const source = withCurrentUpgrade(code)
+  // With TRIAL_PAYLOAD, an upgrade only runs the constructor, and replies with a description of the
+  // class. The other fields are dummies.
   const trial = {
     ...{
       key: orderedKey('class/trial'),

@@ -14,8 +14,8 @@ import { baseOf, missingLinks } from '../page-base.ts'
 export type Contents = ReadonlyMap<string, Buffer>
 
 /**
- * Matches names that seem to contain a content hash. Only the bundler or the author can be sure, so
- * this only decides whether a note is printed.
+ * Matches names that seem to contain a content hash, such as `assets/index-B3x9kQ2a.js`. Only the
+ * bundler or the author can be sure, so this only decides whether a note is printed.
  */
 const LOOKS_HASHED =
   /(?:^|\/)(?:assets|static|_astro|immutable)\/.*[.-](?=[\w-]*[A-Z\d])(?:[\w-]{8}|[\da-f]{9,64})\.[\w.]{1,12}$/
@@ -57,6 +57,7 @@ export function layOut(
       .map((path) => base + path)
       .sort()
   }
+  // A page whose settings are all empty gets no such file.
   if (Object.values(settings).some(({ length }) => length > 0))
     contents.set(PAGE_SETTINGS_FILE, Buffer.from(JSON.stringify(settings)))
 

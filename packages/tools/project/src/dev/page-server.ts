@@ -149,6 +149,7 @@ export class PageServer {
 
   async #reloadAtSaves(): Promise<void> {
     for (await this.#saves.next(); !this.#end.signal.aborted; await this.#saves.next()) {
+      // `#bundle` sets this again if the reloaded page still fails to build.
       this.#saves.ofAnyFile = false
       this.#buildId = randomUUID()
       for (const page of this.#pages.clients) page.send(this.#buildId)
@@ -176,9 +177,12 @@ export class PageServer {
     if (path === KEYS_PATH) return { type: '.json', body: JSON.stringify(this.#signIn.keySet) }
     const [, buildId] = RELOADER_PATH.exec(path ?? '') ?? []
     if (buildId !== undefined) return { type: '.js', body: reloader(buildId) }
+    // Refuses backslashes and NULs, any segment that begins with a dot (`..`, `.env`), and
+    // packages.
     if (path === undefined || /[\\\0]|\/\.|\/node_modules\//i.test(path))
       return refusal(404, 'not found')
     if (path.endsWith('/halley.json')) {
+      // The user is named in the address of the page that asks, as in `?user=ann`.
       const jwt = await this.#signIn.jwtFor(
         new URLSearchParams(URL.parse(request.headers.referer ?? '')?.search)
       )
@@ -186,6 +190,8 @@ export class PageServer {
     }
     const base = await this.#base()
     const content = await this.#fileAt(path.startsWith(`/${base}`) ? path.slice(base.length) : path)
+    // A rule of `_headers` may name `docs/index.html` or `docs/`. Only a refusal has a `status`,
+    // and it gets no such headers.
     const paths = [path.slice(1), path.slice(1).replace(/(?<=^|\/)index\.html$/, '')]
     if (content.status !== undefined) return content
     return {

@@ -98,7 +98,7 @@ export class Session {
     this.#acting = options.actAs
   }
 
-  /** Whether some code was accepted. */
+  /** Whether the object has got code. False while every saved version has failed. */
   get hasCode(): boolean {
     return this.#code !== undefined
   }

@@ -79,6 +79,8 @@ export function methodFailure(
 ): CliError {
   const { error, logs, usage } = failed
   if (error.code !== 'HANDLER_THREW') {
+    // A method runs inside a generated onGet or onMessage, which the sandbox's message names
+    // instead.
     const message = error.message.replace(/(?<=^|^what )on(?:Get|Message)\b/, () => method)
     return failure(file, { ...failed, error: { ...error, message, handler: method } })
   }

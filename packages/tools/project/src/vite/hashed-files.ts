@@ -16,6 +16,8 @@ export function hashedFilesOf(
     if (output.type === 'chunk') return output.preliminaryFileName !== output.fileName
     if (typeof pattern !== 'string' || !pattern.includes('[hash')) return false
     // An asset whose plugin has chosen its path, such as index.html, does not follow the pattern.
+    // One that does lies in the pattern's folder, and its file name differs from its original
+    // `names`.
     const { names, fileName } = output
     const hasPatternsFolder = fileName.startsWith(pattern.slice(0, pattern.indexOf('[')))
     return (

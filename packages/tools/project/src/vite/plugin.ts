@@ -128,6 +128,7 @@ function asLocal(
   const isAllowed = allowedHosts.some(
     (one) => one === name || (one[0] === '.' && `.${name}`.endsWith(one))
   )
+  // An IP address, or a name without a dot such as `localhost`, is not in the public DNS.
   const canBeRebound = !isAllowed && !/^(?:[\d.]+|[^.]+)$/.test(name)
   if (canBeRebound || (origin !== undefined && URL.parse(origin)?.host !== host)) return
   toNode.setHeader('host', 'localhost')
