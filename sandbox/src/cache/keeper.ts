@@ -84,6 +84,7 @@ export class Keeper {
     const { instance } = interpreter
     const { meters } = instance
     disarm(instance)
+    // The event has not used its cache, so its writes are undone from the buffer.
     if (!ask(interpreter, 'hasUsedCache')) {
       if (heap === undefined) return {}
       this.#copy(this.#images.takeWritten(heap.top + MARGIN), heap.buffer, 'in')
@@ -97,11 +98,15 @@ export class Keeper {
     // should not pay for (../old-data/marked-limits.ts).
     const maxBytes = program.hasMarks ? MARKED.memory * usual : usual
     const held = () => meters.memory.value - program.image.memory
+    // Garbage is collected before a heap is refused as too large, and whenever it has grown by
+    // `garbageFactor` since the last collection.
     let collected = heap?.collected ?? meters.memory.value
     if (held() > maxBytes || meters.memory.value > CACHES.garbageFactor * collected)
       collected = this.#collect()
     if (held() > maxBytes) return { cache: {}, error: tooLarge(held(), maxBytes) }
     const top = this.#findTop()
+    // Up to the former end of the heap, only the changed words are copied, and their old values are
+    // kept for an undo. What lies beyond is copied whole, and so is a new heap.
     const oldTop = Math.min(top, heap?.top ?? top)
     const written = this.#images.takeWritten(oldTop + MARGIN)
     const buffer = this.#bufferFor(top, heap?.buffer)

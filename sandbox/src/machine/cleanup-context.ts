@@ -74,6 +74,8 @@ export class CleanupContext {
     const { heap, functionPrototype } = this.#interpreter
     if (heap.word(job + JOB.count) !== REACTION_ARGUMENTS)
       return this.#queuedByCleanup.get(job) === true
+    // `made` is the function that QuickJS created when the reaction was registered: the resolving
+    // function for a `then`, and the handler for an `await`, which has no resolving functions.
     const made = heap.objectAt(job + JOB.resolve) || heap.objectAt(job + JOB.handler)
     return made !== 0 && heap.prototypeOf(made) === functionPrototype.ofCleanup
   }

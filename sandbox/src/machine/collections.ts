@@ -171,6 +171,8 @@ class Writer {
         this.#object(low, depth + 1)
         break
       default:
+        // The remaining tags at both ends of the range are no values, such as that of symbols. Any
+        // other upper word belongs to a float.
         if (type <= LAST_SPECIAL || type >= TYPE.bigint) throw UNUSUAL
         body.float(floatOf(low, type))
     }

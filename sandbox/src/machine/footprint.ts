@@ -85,6 +85,8 @@ class Walk {
         if (depth >= VALUE_DEPTH) throw UNUSUAL
         return this.#object(low, depth + 1)
       default:
+        // The remaining tags at both ends of the range are unsupported, such as those of undefined
+        // and of symbols. Any other upper word belongs to a float.
         if (type <= LAST_SPECIAL || type > 0xfffffff0) throw UNUSUAL
         return floatOf(low, type)
     }
@@ -180,6 +182,7 @@ class Walk {
   #name(atom: number, mayBeSymbol: boolean): string {
     if (atom >= INTEGER_ATOM) return String(atom - INTEGER_ATOM)
     const text = this.#word(this.#atoms + 4 * atom)
+    // A slot in the table of atoms that is in use holds an aligned pointer.
     if (atom === 0 || text % 4 !== 0) throw UNUSUAL
     if (this.#word(text + TEXT.hash) >>> 30 !== NAME && !mayBeSymbol) throw UNUSUAL
     return this.#text(text)

@@ -73,9 +73,12 @@ const STATELESS_BYTES = NO_STATE.length
 export function withState(frame: Uint8Array, state: Uint8Array): Uint8Array {
   // The offset of the array's length, which follows its tag.
   const lengthAt = bodyStart(state) + 1
+  // A message with more than one item has the node's id and address too, and so replaces the
+  // frame's first message as a whole.
   if (state[lengthAt] !== 1) return joinMessages(state, frame.subarray(endOfMessage(frame, 0)))
   // `[state]` replaces the first bytes of `[undefined, node's id, node's address]`, and then gets
-  // that array's length.
+  // that array's length, which is the last but one of the replaced bytes. Each 4 skips a length
+  // prefix.
   const joined = new Uint8Array(frame.length - STATELESS_BYTES + state.length)
   writeLength(joined, 0, endOfMessage(frame, 0) - 4 - STATELESS_BYTES + state.length)
   joined.set(state, 4)

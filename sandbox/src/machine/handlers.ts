@@ -76,6 +76,8 @@ export function interpretResult(
         reply: nothing
       }
   }
+  // In the other events, such as put, update and merge, the handler returns the new state, or
+  // nothing for `this`. Null refuses the event, except that a merge cannot be refused.
   if (isNull && type !== 'merge') return { decision: 'refuse', state: self, reply: nothing }
   const state = isUndefined ? self : answer
   if (type !== 'merge') checkNewState(interpreter.heap, handlerName(type), running, state)

@@ -199,6 +199,8 @@ export class Heap {
     if (this.isDense(object))
       return slot < this.countParts(object) ? this.word(object + OBJECT.second) + 8 * slot : 0
     const atom = this.atomAt(object, slot)
+    // The serialiser writes integer keys, and names unless the object is an array. It skips
+    // symbols.
     const isNamed =
       atom >= INTEGER_ATOM || (atom !== DELETED && !this.isArray(object) && this.#isName(atom))
     return isNamed &&
@@ -245,6 +247,8 @@ export class Heap {
     for (let slot = 0; slot < this.countProperties(object); slot++) {
       const value = this.word(object + OBJECT.properties) + 8 * slot
       const kind = this.flagsAt(object, slot) & NOT_A_VALUE
+      // An accessor's slot begins with the address of its getter. Flags of 0 mark an ordinary
+      // value, and any other kind of slot has no method.
       const at = kind === ACCESSOR ? this.word(value) : this.objectAt(kind === 0 ? value : 0)
       if (at !== 0 && !this.isContainer(at))
         methods.push({ at, isConstructor: this.#isKey(object, slot, 'constructor') })

@@ -244,7 +244,8 @@ function answers(setWord: Instance['setWord'], host: Host): Provided {
     callHost: (context, _self, _count, operands, id) => host.call(context!, id!, operands!),
     freeHostReference: () => undefined,
     now: () => readClock(host),
-    // The interpreter only asks for the offset from UTC, the eleventh word of `struct tm`.
+    // The interpreter only asks for the offset from UTC. It is at byte 36 of `struct tm`, after the
+    // flag for daylight saving time.
     localTime: (_time, fields) => zero(fields! + 32, fields! + 36),
     timeZone: (offset, daylight, standardName, daylightName) => {
       zero(offset!, daylight!)

@@ -94,6 +94,8 @@ export function setUp(instance: Instance): Interpreter {
   // The interpreter's own check of the stack throws an error that programs can catch; the meter's
   // guard traps instead.
   native.setMaxStackSize(runtime, 0)
+  // The binary exports neither the state of Math.random nor the collector's threshold, so both are
+  // found by their initial values. QuickJS begins with a threshold of 256 KiB.
   const interpreter = {
     instance,
     runtime,

@@ -210,10 +210,14 @@ class Walk {
     }
     const hasBuiltInName = NEVER_CONVERTED.test(kind)
     const own = this.#propertiesOf(object)
+    // Whether anything of the instance is serialised: it has a public field, or it extends Array,
+    // Date, Map or Set.
     const hasData = this.#heap.classOf(object) !== CLASS.object || own.some(({ isData }) => isData)
     // An instance with data is of the author's own class, which only has the name of a built-in
     // one.
     const isFatal = isAnyLossFatal || (hasBuiltInName && !hasData)
+    // The first row of the table at the top. A reply, or a value of a workflow, may do without its
+    // private fields if it has other data.
     const needsPrivates = !hasData || !(isReply || this.#strictness.isRun)
     if (!isFatal && needsPrivates && own.some(({ isPrivateField }) => isPrivateField))
       return {
@@ -285,6 +289,8 @@ class Walk {
     isStored: boolean
   ): string | undefined {
     const { isStrict } = this.#strictness
+    // Private members count if the instance has nothing else, or if a strict class stores it. The
+    // further checks are the last two rows of the table at the top.
     if (own.some(({ isPrivate }) => isPrivate) && (!hasData || (isStrict && isStored)))
       return 'its private fields'
     if (!isStrict) return undefined

@@ -226,6 +226,7 @@ export class Machine {
     } finally {
       host.attempted = false
     }
+    // The meter does not count loading the code, so each load is charged the most that it may take.
     const steps = meter.steps + (this.#programs.loads - loads) * bounds.limits.loadSteps
     return reply === undefined ? { steps, isUnloaded: program === undefined } : { reply, steps }
   }
@@ -256,7 +257,8 @@ export class Machine {
     started: number
   ): MachineReply {
     const { inHandler } = meter
-    // Describing the failure may run getters of the object.
+    // Describing the failure may run getters of the object, which must no longer reach the run's
+    // rows or journal.
     this.#instance.host.handler = undefined
     if (stopped instanceof InvocationFailure && stopped.used !== undefined)
       meter.loaded(stopped.used)
@@ -359,11 +361,15 @@ export class Machine {
     if (settled.state === 'pending') throw new InvocationFailure(pending(handlerName(type)))
     meter.endHandler()
     const verdict = interpretResult(interpreter, type, running, settled.value)
+    // The state need not be serialised if it is still `this`, and none of its heap words has
+    // changed. An event that creates the object always returns a state.
     const untouched =
       words !== undefined &&
       !CREATING_EVENTS.has(type) &&
       verdict.state === self &&
       this.#images.unchanged(words)
+    // A run cannot be repeated from its input alone if it has used host calls, a kept heap or rows.
+    // `hasReadClock` is reported only for a handler that has made host calls (../contract.ts).
     const repeatable =
       asked === 0 && !request.cache && !rows?.isUsed && isRepeatable(interpreter, request.seed)
     const hasReadClock = asked > 0 && (running.hasReadClock || this.#instance.host.clockRead)
@@ -403,6 +409,8 @@ export class Machine {
     if (this.#instance.host.attempted) throw new AttemptEnded()
     const changes = variables.changes(suspects)
     if (changes.length === 0) return true
+    // A changed object is not lost if it has become a part of the state or of `local`. The first
+    // item that `collect` returns is `local`.
     const { heap, bootstrap, undefinedValue } = this.#interpreter
     const local = heap.part(
       heap.objectAt(call(this.#interpreter, bootstrap.collect, [undefinedValue])),
@@ -425,7 +433,7 @@ export class Machine {
   // A state whose property names collide in the hash table takes quadratic time to decode. This
   // refuses a new state or `local` that comes near the decoding budget, or the object could never
   // be loaded again. Decoding costs about as much as building did, so it is only tested if building
-  // was expensive.
+  // took more than a quarter of that budget.
   #checkReadable(
     { program, request, object, event }: Running,
     draft: DraftReply,

@@ -217,6 +217,8 @@ export class InvocationMeter implements JournalMeter {
     const { instructions, steps, stepsPerByte, memoryBytes, stackBytes } = this.#overheads.input
     this.#enter('input')
     this.#base = base
+    // At the start of an event, all that the heap holds beyond the program's image is input. A
+    // resumed handler has data of its own there, so only what this message adds counts.
     this.#start = this.#before === NOTHING ? base : this.#instance.meters.memory.value
     this.#inputSteps = steps + stepsPerByte * message.length
     // Reading makes no garbage.
@@ -264,7 +266,8 @@ export class InvocationMeter implements JournalMeter {
     )
     meters.memoryPeak.value = held
     // Garbage is collected when half of the default memory is spent. That must not depend on the
-    // limits, which are lower in an attempt.
+    // limits, which are lower in an attempt. A resumed handler may be near or past that point
+    // already, and then gets a further quarter.
     const half = (DEFAULT_LIMITS.memoryBytes + this.#extra) >>> 1
     this.#instance.setWord(this.#collectAt, Math.max(this.#floor + half, held + (half >>> 1)))
   }
@@ -402,6 +405,8 @@ export class InvocationMeter implements JournalMeter {
       return false
     const { meters } = this.#instance
     const before = this.#budget()
+    // A new entry gets back all that the event has spent so far, and so begins with exactly the
+    // limits. Replayed entries share one larger allowance. A trial gets only the additional stack.
     const room = isReplay ? roomForReplay(this.#limits) : this.#spentSoFar()
     this.#room = this.#isTrial ? { ...NO_ROOM, stackBytes: room.stackBytes } : room
     const after = this.#budget()
@@ -511,7 +516,12 @@ export class InvocationMeter implements JournalMeter {
     this.#used = { instructions, steps, memory }
   }
 
-  /** @param handler what was running, for the message */
+  /**
+   * Converts the exception that has stopped the interpreter into an error. An exhausted budget is
+   * one of the handler's limits only while the handler itself runs. Exempt work, reading the input
+   * and writing the outcome have other budgets, and so get other messages.
+   * @param handler what was running, for the message
+   */
   explain(stopped: unknown, handler: string): InvocationError {
     const error = explain(this.#instance, stopped, handler, this.#budget(NO_ROOM), this.#floor)
     if (this.#phase === 'before') return error
@@ -575,6 +585,7 @@ export class InvocationMeter implements JournalMeter {
   #budget(room = this.#room): Budget {
     const { instructions, steps, memoryBytes, stackBytes } = this.#limits
     const extra = this.#extra
+    // A short run has to stay short, so the allowance at most doubles its steps.
     const extraSteps = Math.min(extra, this.#limits.isShort ? steps : this.#overheads.extraSteps)
     return {
       instructions: instructions + room.instructions,

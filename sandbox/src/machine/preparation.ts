@@ -82,6 +82,8 @@ export class Preparation {
       if (!hasOwnHeap) this.#images.restore(program.image)
       meter.beginInput(bytesBefore, object)
       const received = deserialise(interpreter, object)
+      // With `false`, the bootstrap skips its search for private fields, whose names begin with
+      // `#`.
       self = call(
         interpreter,
         bootstrap.receive,

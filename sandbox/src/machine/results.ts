@@ -5,6 +5,7 @@
 // The interpreter serialises them natively, and the host checks the bytes in one pass. None of the
 // object's code runs: neither collecting nor serialising calls anything that the object could have
 // replaced.
+//
 // A message is an encoded array, and its outline has the offsets of its items. The output is a
 // frame of three messages (frame.ts): [state], which is empty if unchanged; [local, reply, actions,
 // data of comet.answer]; and the copies of data that these refer to. The input messages `object`
@@ -61,6 +62,8 @@ export function results(
   const writer = new Writer(interpreter, meter, running)
   const changed =
     refused || untouched ? NO_BYTES : writer.state(wrapped(interpreter, meter, [state]), object)
+  // Only private fields may have names that begin with `#`. For a class without any, `wrap` leaves
+  // that check to this second call, which most states do not need (../guest/bootstrap/main.js).
   if (changed.length > 0 && mayHavePrivateNames(changed))
     wrapped(interpreter, meter, [state, interpreter.falseValue])
   const rest = writer.rest(call(interpreter, bootstrap.collect, [reply]))
@@ -210,6 +213,7 @@ class Writer {
   #checked(items: Pointer, bytes: Uint8Array, names: readonly string[]): Outline {
     const found = outline(bytes) ?? refuse(this.#interpreter, this.#meter, items, bytes, names)
     const { first } = found
+    // The first item is the state, `local` or a call, each of which has to be a plain object.
     if (first !== undefined && first.tag !== TAG.object)
       throw new InvocationFailure(invalidValue(`${names[0]} is not a plain object`))
     refuseOversize(found, names, this.#running.request.limits, this.#interpreter.instance)
@@ -240,6 +244,8 @@ export function hasSameFirstItem(before: Uint8Array, after: Outline | Uint8Array
       areSameRuns(bytes, body + HEAD, bytes.length, before, body + HEAD)
     )
   }
+  // Compares the names that the first item uses with the first names of `before`, and then the
+  // item's bytes with those at the start of its array.
   const { names, start, end } = after.first!
   const nameStart = endOfNames(bytes, 0)
   const nameEnd = endOfNames(bytes, names)

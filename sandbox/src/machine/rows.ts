@@ -157,6 +157,7 @@ export class RowAccess {
     if (method !== 'put' && method !== 'delete') spend(interpreter, READ_STEPS)
     if (method === 'get') return this.#read({ type: 'get', key: keyOf(base, first) })
     if (method === 'count') return this.#read({ type: 'count', range: rangeOf(base, first) })
+    // This is `put` or `delete`. A delete has undefined as its row.
     if (method !== 'list') return this.#write(keyOf(base, first), next('the row'))
     const range = rangeOf(base, first)
     const rows = this.#read({ type: 'list', range, limit: limitOf(first) }) as readonly Row[]

@@ -97,6 +97,8 @@ export class Variables {
     this.#interpreter = interpreter
     this.#blocks = blocks
     const numbers = Int32Array.from(blocks.keys()).sort()
+    // The marks begin one block early, because a mark also covers the beginning of the next block.
+    // Without any blocks, `count` is 0.
     this.#first = (numbers[0] ?? 1) - 1
     const count = (numbers.at(-1) ?? -1) - this.#first + 1
     this.#marks = Buffer.from(interpreter.instance.memory.buffer, MARKS.table + this.#first, count)
@@ -136,6 +138,7 @@ export class Variables {
     const loaded: Read = (at) => this.#blocks.get(at >>> MARKS.shift)!.values[wordOf(at)]! >>> 0
     return [...suspects].flatMap((holder) => {
       const { at, isCell, name } = holder
+      // A buffer has no slots to compare, so any changed word counts.
       if (!isCell && heap.classOf(at) === CLASS.buffer) return { at, name }
       const slot = firstDifference(
         slotsOf(heap, holder, loaded),
@@ -220,6 +223,8 @@ class Walk {
     if (this.#met.has(object)) return
     const heap = this.#heap
     const writer = this.#functions.writerOf(object)
+    // `writer` is undefined unless the object is a JavaScript function. An object or a function
+    // that belongs to a package or to Halley is marked as met, and so is never visited.
     if (writer === undefined ? !this.#isAuthors(object) : FOREIGN.includes(writer))
       this.#met.add(object)
     else

@@ -63,6 +63,7 @@ export class Lanes implements Executor {
   /** Resumes or drops a suspended handler, in the lane that holds it. */
   #resume(job: Job): void {
     const { request } = job
+    // The caller's `workerId` is outdated if the handler has been repeated in the long lane since.
     const { workerId = job.workerId, history } = this.#suspended.get(request.chain) ?? {}
     this.#suspended.delete(request.chain)
     if (history === undefined) this.#runLong({ ...job, workerId })

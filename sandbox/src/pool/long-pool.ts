@@ -79,6 +79,8 @@ export class LongPool {
     const idle = new Set(slots.filter((slot) => slot.isIdle))
     let starting = slots.filter((slot) => slot.isStarting).length
     const unserved = new Set(this.#queue)
+    // Each round assigns the fairest job to an idle worker, or else to one that is starting, or
+    // else starts one for it. `served` counts the job in all three cases.
     while (idle.size + starting > 0 || this.#slots.size < this.#max) {
       const next = this.#fairest(unserved, served)
       if (next === undefined) return

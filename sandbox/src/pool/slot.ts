@@ -280,6 +280,7 @@ export class Slot {
     const request = this.#dispatched.first?.job.request
     if (request === undefined) return undefined
     const { limits, frame, code } = request
+    // A large input and a large source each add whole multiples of the limit.
     const forInput = Math.floor(frame.length / INPUT.wallClockBytes)
     const forCode = Math.floor(code.length / INPUT.wallClockCharacters)
     // A workflow into which an earlier bundler has inserted calls may take many times the steps
@@ -303,6 +304,7 @@ export class Slot {
     this.#state = 'starting'
     this.#receive()
     const running = this.#take()?.job
+    // A worker that is lost during the probe has failed it, so the slot dies.
     if (running !== undefined && running.request === this.#probing?.request) this.#die()
     else {
       this.#endWorker()

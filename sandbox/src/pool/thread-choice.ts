@@ -155,6 +155,8 @@ export class ThreadChoice {
     if (elapsed < WINDOW_MS) return
     const cpu = this.#cpuMicros() ?? 0
     const isSaturated = window.isShared && (cpu - window.cpu) / 1_000 >= SATURATED * elapsed
+    // The share rises by one step if the thread was saturated. Otherwise it falls by one for each
+    // window that has passed, because the load is measured only when a job arrives.
     const steps = isSaturated ? 1 : -Math.floor(elapsed / WINDOW_MS)
     this.#share = Math.max(0, Math.min(1, this.#share + steps * SHARE_STEP))
     this.#window = { since: now, cpu, isShared: false }

@@ -103,6 +103,7 @@ function countedFree(places: AppendedPlaces): number[] {
 // allocator.realloc (state, pointer, bytes)
 function countedRealloc(places: AppendedPlaces): number[] {
   const { appended } = places
+  // As in C, a null pointer makes this a malloc, and a size of 0 a free.
   const [old, bytes, oldChunk, pointer, chunk] = [1, 2, 3, 4, 5]
   return [
     ...[...get(old), OP.i32Eqz, OP.if, EMPTY],
@@ -148,7 +149,8 @@ function call(target: number): number[] {
   return [OP.call, ...u32(target)]
 }
 
-// The size of the chunk that a local points to: load(pointer - 4) & ~7
+// The size of the chunk that a local points to: load(pointer - 4) & ~7. The `2, 0` after a load are
+// its alignment, as a power of two, and its offset. 0x78 is ~7 in signed LEB128.
 function chunkSize(pointer: number): number[] {
   return [
     ...get(pointer),
@@ -178,7 +180,8 @@ function noteGreatest(meter: Meter, value: number[]): number[] {
   ]
 }
 
-// Sets the meter `memory`, and the interpreter's own count of allocated bytes.
+// Sets the meter `memory`, and the interpreter's own count of allocated bytes, which is at offset 4
+// of parameter 0. That write is marked as dirty like any other (marks.ts).
 function setTotal(value: number[]): number[] {
   return [
     ...[...value, OP.globalSet, ...meterIndex('memory')],

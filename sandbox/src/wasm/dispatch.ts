@@ -51,6 +51,7 @@ const FETCH: readonly number[] = [OP.localGet, OP.i32Load8u, OP.localTee, OP.i32
  */
 function fetchBefore(code: Code, first: number, at: number): number {
   const from = at - FETCH.length
+  // The load has to have the offset 0, and the constant has to be 1.
   const isFetch =
     from >= first &&
     matches(code, from, FETCH) &&

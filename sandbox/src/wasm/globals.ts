@@ -53,6 +53,7 @@ export function meterExport(meter: Meter): string {
 export function initialValue(meter: Meter): number {
   const open: readonly Meter[] = ['instructions', 'steps', 'memoryLimit']
   if (open.includes(meter)) return 0x7fffffff
+  // `stackLow` is compared without a sign, so -1 is the highest address.
   return meter === 'stackLow' ? -1 : 0
 }
 

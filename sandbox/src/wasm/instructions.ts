@@ -139,6 +139,8 @@ function range(first: number, last: number): number[] {
 }
 
 function skipBulk(reader: Reader, bulk: number): void {
+  // 0 to 7 are the saturating conversions of floats, which have no immediates. A copy names two
+  // memories, and a fill one.
   if (bulk <= 7) return
   if (bulk === BULK.memoryCopy) reader.skip(2)
   else if (bulk === BULK.memoryFill) reader.skip(1)
@@ -163,6 +165,7 @@ export const OPERANDS = (() => {
     }
   }
   set(0, 1, OP.localGet, OP.globalGet, OP.memorySize, ...range(OP.i32Const, OP.f64Const))
+  // 0x1a is drop, and 0x1b select.
   set(1, 0, 0x1a, OP.localSet, OP.globalSet)
   set(3, 1, 0x1b)
   set(2, 0, ...range(OP.i32Store, OP.i64Store32))

@@ -90,6 +90,7 @@ export function markSites(code: Code, body: FunctionCode): MarkSites {
     const offsets = open.get(local)
     if (offsets === undefined) return
     open.delete(local)
+    // If a mark at the local's own address covers all the stores, that saves adding an offset.
     before.push({ at, local, offset: isCovered(0, offsets.max) ? 0 : offsets.min })
   }
   const store = (at: number, offset: number, local = UNKNOWN) => {
@@ -175,6 +176,8 @@ const STORES = ['i32', 'i64', 'f32', 'f64', 'i32', 'i32', 'i64', 'i64', 'i64'] a
  * @param offset what the instruction adds to its address
  */
 export function markedStore(locals: StoreLocals, store: Uint8Array, offset: number): number[] {
+  // The value and the address are saved in locals and put back, so that the mark after the store
+  // still has the address.
   const value = u32(locals[STORES[store[0]! - OP.i32Store]!])
   return [
     ...[

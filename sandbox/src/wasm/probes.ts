@@ -26,6 +26,7 @@ export function countSteps(scratch: number, steps: number): number[] {
 
 /** Replaces `br_if label` with an equivalent that runs `count` when the branch is taken. */
 export function branchCounted(count: readonly number[], label: number): number[] {
+  // Labels count enclosing blocks, so the new `if` adds one.
   return [OP.if, EMPTY, ...count, OP.br, ...u32(label + 1), OP.end]
 }
 

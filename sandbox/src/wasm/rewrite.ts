@@ -57,6 +57,7 @@ export function* rewrite(binary: Uint8Array, layout: Layout): Sliced<Rewritten> 
   const plan = yield* planFor(module, layout)
   const additions = additionsTo(module, plan)
   const writer = new Sink(binary.length * 2)
+  // The magic number and the version.
   writer.raw(binary.subarray(0, 8))
   for (const { id, start, end } of module.sections) {
     const content =
@@ -125,6 +126,7 @@ function additionsTo(module: BinaryModule, { appended }: Plan): Record<number, n
   return {
     [SECTION.type]: appended.map(signature),
     [SECTION.function]: appended.map((_, index) => u32(module.types + index)),
+    // A global is its type, 1 for mutable, and the code of its initial value.
     [SECTION.global]: METERS.map((meter) => [
       I32,
       1,
@@ -156,6 +158,7 @@ function extended(
 }
 
 function signature({ parameters, results }: AppendedFunction): number[] {
+  // 0x60 begins the type of a function.
   return [0x60, parameters, ...Array(parameters).fill(I32), results, ...Array(results).fill(I32)]
 }
 
@@ -167,6 +170,7 @@ function* codeSection(plan: Plan): Sliced<Uint8Array> {
     writeSized(writer, instrument(plan, body))
     yield
   }
+  // A body begins with its groups of locals: here one group of i32, or none.
   for (const { locals, code } of appended)
     writeSized(writer, [...(locals > 0 ? [1, ...u32(locals), I32] : [0]), ...code, OP.end])
   return writer.written

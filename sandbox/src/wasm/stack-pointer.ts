@@ -43,6 +43,7 @@ export function frameOf(code: Code, body: FunctionCode): Frame | undefined {
     entered++
   }
   if (entered + ENTER.length > body.afterLast) return undefined
+  // Instruction 1 of ENTER is the constant with the size, and instruction 3 sets the local.
   const [size, local] = [code.operand[entered + 1]!, code.operand[entered + 3]!]
   for (let at = body.first; at < body.afterLast; at++) {
     const writes = code.opcode[at] === OP.localSet || code.opcode[at] === OP.localTee

@@ -125,6 +125,7 @@ class Copy extends Readable {
   /** Null at the end. */
   async #nextPiece(): Promise<Uint8Array | null> {
     if (this.#frame.length === 0) {
+      // A frame that is being written to the spool precedes the next frame of the snapshot.
       if (this.#position === this.#spooledBytes && this.#appending !== undefined)
         await this.#appending
       if (this.#position < this.#spooledBytes) return this.#readSpool(this.#spool as FileHandle)
@@ -161,6 +162,7 @@ class Copy extends Readable {
     const needsSpool = hasGrown && this.#isSnapshotOpen && this.#filling === undefined
     const hasPlace = this.#spooling.has(this) || this.#spooling.size < SPOOLS
     const hasRoom = this.#hasRoom
+    // The two cases of rule 3.
     const isInTheWay = (needsSpool && !hasPlace) || (this.#spooling.has(this) && !hasRoom)
     if (needsSpool && !hasRoom) this.#limitUnread(UNREAD_MS.stalled)
     if (isInTheWay) this.#limitUnread(UNREAD_MS.abandoned)

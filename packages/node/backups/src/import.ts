@@ -103,6 +103,7 @@ export async function importOrdered(
   // rows that `admit` has added.
   const own = rowsPart(options)
   const request = checkForm(client, key, given, options, own?.token)
+  // A dry run gives the result for an entry that stores nothing.
   const nothing = () => client.sendRestore(request, { dryRun: true })
   checkOrdered(key, given)
   const admitted = await parts.admit(fullKey, given, options, options.whileHeld)
@@ -127,6 +128,8 @@ export async function importOrdered(
       'there is an object under this key; nothing was written'
     )
   }
+  // A last entry without rows only confirms that the earlier parts are staged, because the raise
+  // that follows cannot be undone.
   if (part?.rows !== undefined) await parts.importing(() => stageRows(ask, fullKey, part))
   else if (part !== undefined && raise !== undefined) await confirmRows(ask, fullKey, part.token)
   await raise?.()

@@ -49,6 +49,7 @@ export async function exportOrdered(
   const given = text === undefined ? undefined : decodeCursor(text, isCursor)
   const groups = await groupCount()
   if (groups === 0 && given === undefined) return EMPTY_PAGE
+  // Takes a snapshot, or renews the one with this id. Returns its id, or undefined if it is lost.
   const lease = async (id: string | undefined, leaseMs: number): Promise<string | undefined> => {
     const cut = await takeCut(ask, groupCount, { id, leaseMs })
     return cut.isIntact ? cut.id : undefined

@@ -135,6 +135,7 @@ export async function exportRows(
   const { revision, rows, isLast } = page
   // Revision 0: there is no object.
   if (revision === 0) return { entries: [], bytes: 0 }
+  // Another revision means that the snapshot is lost, so the object's export begins again.
   if (part > 0 && revision !== snapshot)
     return restarts === MAX_RESTARTS
       ? undefined
@@ -157,6 +158,8 @@ export function entriesOf(
 ): ExportedObject[] {
   const rows = page.rows.map(lazyRow)
   const object = page.isLast ? page.record && exported(key, page.record, now) : undefined
+  // The two forms that the top of this file shows. In a series, the last page gives two entries:
+  // its rows, and then the object.
   if (page.isLast && part === 0)
     return object ? [{ ...object, ordered: true, ...(rows.length > 0 && { rows }) }] : []
   const series = String(page.revision)
@@ -193,6 +196,8 @@ export function rowsPart(entry: ExportedRows): RowsPart | undefined {
     throw invalidRequest('"series" is text and "part" a whole number, and one needs the other')
   const encoded = rows && checked(() => encodeRows(rows))
   const after = part === 0 ? undefined : stagingToken(series, part - 1)
+  // An entry without rows is a whole object that has none, or the last of a series, which only
+  // names the parts before it.
   if (encoded === undefined) return after === undefined ? undefined : { token: after }
   // Rows in the entry of their object have no series. They are named by their hash, which
   // distinguishes them from those of a concurrent import.

@@ -112,6 +112,7 @@ export async function takeCut(
   if (typeof isImport !== 'boolean' || (given !== undefined && !isCutId(given)))
     throw invalidRequest('"id" is that of an earlier answer, and "isImport" true or false')
   const id = given ?? randomBytes(8).toString('hex')
+  // Resolves to whether the group has the snapshot.
   const stepAt = async (group: number, step: Step, ms: number): Promise<boolean> =>
     (await ask({ kind: 'step', group, cut: id, step, leaseMs: ms })).count > 0
   if (above !== undefined) {

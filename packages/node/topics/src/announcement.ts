@@ -77,6 +77,7 @@ export class Announcement {
     const hasFailed = this.#triedAt !== last.at
     if (!hasFailed && String(addresses) !== String(last.addresses)) return true
     if (this.#since(this.#triedAt) < RETRY_MS) return false
+    // The change along each axis. It is infinite if the last announcement had no coordinates.
     const moves = coordinates?.vector.map(
       (ms, axis) => ms - (last.coordinates?.vector[axis] ?? Infinity)
     )

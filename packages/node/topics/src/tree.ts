@@ -81,6 +81,7 @@ export async function pathOf(
   const secret = await known.getOrInsertComputed(root, () => key.sign(Buffer.from(`${root} path`)))
   const digits = [...secret.subarray(0, DEPTH)].map((byte) => byte % DIGITS.length)
   if (place !== undefined) {
+    // A digit from 0 to 7, with one bit for each of the three axes.
     const octant = (isSet: (ms: number) => boolean): number =>
       place.vector.reduce((digit, ms) => 2 * digit + Number(isSet(ms)), 0)
     digits[0] = octant((ms) => ms < 0)
@@ -149,6 +150,8 @@ export class Tree {
       'PIN_MISMATCH',
       this.#parts.client.get(key, { pin: BUCKET_PIN })
     )
+    // `result` is undefined if the key has other code. Such a bucket counts as full, and so does a
+    // malformed one, or one with forged entries: peers may be stored below it.
     if (!result?.found) return { entries: [], spills: result === undefined }
     const now = this.#parts.now()
     const versions = (result.siblings ?? [result]).map(({ value }): Bucket => {
@@ -201,6 +204,8 @@ export class Tree {
     const latest = new Map<string, Entry>()
     const errors: unknown[] = []
     const unread: string[] = []
+    // Reads a bucket, and returns whether peers may be stored below it. If so, its children that
+    // are not on the path are added to `unread`.
     const visit = async (key: string): Promise<boolean> => {
       signal?.throwIfAborted()
       let bucket: Bucket | undefined
@@ -218,6 +223,8 @@ export class Tree {
     const announced = (): Entry[] => [...latest.values()].filter(({ body }) => body !== WITHDRAWN)
     const renewed = (): Entry[] =>
       announced().filter(({ at }) => this.#parts.now() - at <= OVERDUE_MS)
+    // After the path, `unread` serves as a stack, so the children of the deepest buckets come
+    // first.
     for (const key of path) if (!(await visit(key))) break
     for (
       let reads = 0;

@@ -59,6 +59,8 @@ const collect = (reply) => {
  */
 const wrap = (state, isFirstCall = true) => {
   if (hasProgress) showProgress(true)
+  // `withPrivates` makes the check. So it is skipped in the first call if no field is hidden, and
+  // in the second if some are.
   if (hidden === undefined || (hidden.length === 0) === isFirstCall) return [state]
   return [withPrivates(/** @type {typeof self} */ (state), self, hidden)]
 }

@@ -71,6 +71,8 @@ export const declarePrivates = (names) => {
  * @param {Instance} state
  */
 const markedNames = (state) => {
+  // The names are joined into one string, which `indexOf` searches natively for a `#` after a
+  // separator.
   const all = '\0' + apply(join, publicNames(state), ['\0']) + '\0'
   /** @type {string[] | undefined} */
   let names
@@ -144,8 +146,11 @@ const refuseName = (name) => {
 export const withPrivates = (state, self, names) => {
   if (typeof state !== 'object' || state === null) return state
   const prototype = getPrototypeOf(state)
+  // Only `this`, another instance of its class, or a plain object gets the private fields.
   if (prototype !== objectPrototype && prototype !== null && prototype !== getPrototypeOf(self))
     return state
+  // All private fields are hidden now, so any visible name with `#` was set as a public field. That
+  // does not hold if MOST_HIDDEN was reached.
   const marked = names.length < MOST_HIDDEN ? markedNames(state) : undefined
   if (marked !== undefined && marked.length > 0) refuseName(marked[0])
   const stored = state === self && isExtensible(self) ? self : assign(create(null), state)

@@ -14,6 +14,7 @@ const { getTime } = dates
 /** @param {unknown} date */
 const momentOf = (date) => {
   const moment = apply(getTime, date, [])
+  // False only for NaN, the time of an invalid Date.
   if (moment - moment === 0) return moment
   throw new Failure('comet.setTimer() got an invalid Date')
 }

@@ -20,6 +20,7 @@ export const checkRenames = ({ of, fields = {} }, untyped, path = '') => {
       `the entries of ${path} have no name to change. Put crdt.renamed() around a field`
     )
   if (of !== undefined) checkRenames(of, [], `${path}.get(…)`)
+  // For each former name, the field that is renamed from it.
   /** @type {Map<string, string>} */
   const heirs = new Map()
   for (const name of Object.keys(fields)) {

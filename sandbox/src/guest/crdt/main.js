@@ -87,6 +87,8 @@ const wrapped = (handler, name, declaration) => {
  * @returns {Record<string, FieldDeclaration>}
  */
 const takeFields = (object) => {
+  // A compiled class has a function for the initial value of each typed field. A plain object has
+  // the values themselves.
   const initialisers = /** @type {Record<string, () => unknown> | undefined} */ (object[CRDT_KEY])
   /** @type {Record<string, FieldDeclaration>} */
   const fields = {}

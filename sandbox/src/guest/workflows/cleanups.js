@@ -113,13 +113,16 @@ const oldestInFlight = () => {
     .values()
     .find(({ isCleanup, isWait, hasOutcome }) => !isCleanup && !isWait && !hasOutcome)
   let oldest = step?.id ?? Number.POSITIVE_INFINITY
+  // A series counts from its first step. That is undefined if it has begun none yet.
   for (const first of series.values()) oldest = Math.min(oldest, first ?? oldest)
   return oldest
 }
 
 /**
  * Whether a new cleanup is deferred, so that it overtakes neither earlier steps nor earlier
- * cleanups.
+ * cleanups. After a cancellation, it waits only during phase 1 (declared-rules.js). Otherwise it
+ * waits for a deferred cleanup, for a `fetch` whose step is about to begin, and for any call or
+ * request in flight.
  */
 const hasToWait = () =>
   execution.cancellation
@@ -238,6 +241,7 @@ const dismissStrays = () => {
     ({ id, isCleanup }) => id > turn.stepsBefore && isCleanup
   )
   for (const step of steps) Object.assign(step, stray)
+  // After a cancellation, strays are refused like any other step outside of cleanup.
   if (!execution.cancellation || steps.length === 0) return
   for (const step of steps) {
     noteIfStray(step)
@@ -266,15 +270,21 @@ const isEndless = (left) =>
 /** Runs after each turn. Returns the task of the next turn, if one has to follow at once. */
 export const continueCleanups = () => {
   wasOpenInEntry ||= isOpen
+  // No cleanup runs any more. If the last has ended in this turn, and none has begun in it, the
+  // turn's new steps and timers are strays. Any other leftovers keep `isOpen` set.
   if (isOpen && running === 0) {
     if (turn.hasEnded && !turn.hasBegun) dismissStrays()
     isOpen = leftovers().some(({ isCleanup }) => isCleanup)
   }
   turn = newTurn()
+  // The cleanups that were deferred in this turn wait for all steps up to the turn's last.
   for (let at = deferred.length - 1; at >= 0 && deferred[at].after === undefined; at--)
     deferred[at].after = execution.lastStep
+  // Queued tasks go first. After a cancellation, phase 2 begins the deferred cleanups instead
+  // (declared-rules.js).
   if (nextTurns.length > 0 || deferred.length === 0 || execution.cancellation)
     return nextTurns.shift()
+  // A deferred cleanup is ready once none of the steps that it waits for is in flight.
   const oldest = oldestInFlight()
   const ready = deferred.findLastIndex(({ after = 0 }) => after < oldest) + 1
   return ready > 0 ? () => beginDeferred(ready) : undefined

@@ -271,7 +271,9 @@ function* beginSettling(entry) {
 const hasFinished = () => execution.ending !== undefined && !hasCleanups()
 
 /**
- * Phase 2.
+ * Phase 2. It begins once the steps in flight have settled. Code that catches RUN_CANCELLED may get
+ * further steps blocked (REFUSALS_IN_TURN). If no step is pending then, no outcome would continue
+ * the run, so these get their errors in further turns.
  * @returns {Turns}
  */
 function* refuseBlocked() {
@@ -328,7 +330,12 @@ const afterDeclaredTurn = () => {
 
 /**
  * Ends the run once the function and its cleanups have ended. A cancelled run also waits for its
- * calls and requests in flight.
+ * calls and requests in flight. It then ends in one of four ways:
+ *
+ * - It completes, if the function has returned and the cancellation has not affected it.
+ * - It keeps the result for now, if only listeners have heard of the cancellation (listeners.js).
+ * - It ends with `hiddenFailure`, if a cleanup has failed.
+ * - Otherwise it ends with RUN_CANCELLED: the function's own error if that is one, or a new one.
  */
 const finishIfOver = () => {
   const { ending, hiddenFailure, heardAt } = execution

@@ -24,6 +24,7 @@ export let workflow
 export const setWorkflow = (main, name, signature, { allow, retention = '30d', rules: named }) => {
   if (allow !== undefined && typeof allow !== 'function')
     throw new TypeError('the export "allow" must be a function')
+  // Revisions count from 1. Without a known name there is none.
   const revision = RULE_NAMES.indexOf(named) + 1 || undefined
   workflow = { main, name, signature, allow, rules: revision, retentionMs: millisOf(retention) }
 }

@@ -34,6 +34,7 @@ let searched = 0
  * @param {Run} run
  */
 const forgetAnswered = (run) => {
+  // The function has thrown at the entry `run.done`, and has seen none after it.
   for (searched = Math.max(searched, run.done + 1); searched < run.entries; searched++) {
     const entry = readEntry(searched)
     if (entry.type === 'outcome' && !entry.more) pending.delete(entry.step)
@@ -55,6 +56,8 @@ export const dispatch = (run) => {
     unsent.delete(step)
   }
   if (hasThrown() && unsent.size > 0) forgetAnswered(run)
+  // The steps that an operator retries go first. While several are left, the event sends nothing
+  // else, and reports a count of 1, so that the run counts as running.
   const retried = stepsToRetry(run)
   delete run.retry
   if (retried.length > 0) {
@@ -66,6 +69,8 @@ export const dispatch = (run) => {
       return { count: 1, hasMore: true }
     }
   }
+  // `count` and `bytes` measure the steps in flight, for IN_FLIGHT. A wait for another run's result
+  // may take days, and does not count. `sends` counts only this event's, for PER_EVENT.
   let count = 0
   let bytes = 0
   let sends = 0
@@ -76,6 +81,7 @@ export const dispatch = (run) => {
     bytes += step.bytes
   }
   for (const step of pending.values()) if (step.id <= run.sent) add(step)
+  // A request that was never sent needs no abort.
   for (const step of aborted.splice(0, PER_EVENT.aborts))
     if (step.id <= run.sent) step.abort?.(step.id)
   const before = bytes

@@ -25,7 +25,8 @@ export const unlessInherited = (failure) =>
   failure?.message.startsWith(MARK) ? undefined : failure
 
 /**
- * The first failed cleanup among the expired runs with this id.
+ * The first failed cleanup among the expired runs with this id. It is in `earlierCleanupError`,
+ * until a failure of this run before a restart takes that field (`restart` in run.js).
  * @param {Run} run
  */
 export const inheritedFailure = (run) =>

@@ -118,6 +118,8 @@ function* seedsOf(entry) {
       undefined,
       (thrown) => policy.end({ thrown })
     )
+  // After each turn, the policy may add further ones, which come before the entry's next task. No
+  // task runs once all of the code is over.
   for (const first of turnsOf(entry)) {
     /** @type {(() => unknown) | void} */
     let task = first

@@ -78,7 +78,8 @@ const description = () => ({
 })
 
 /**
- * Whether the function that began the step has ended or restarted.
+ * Whether the function that began the step has ended or restarted. The latest start entry has the
+ * number of the last step before it.
  * @param {Run} run
  * @param {number} step
  */
@@ -167,6 +168,7 @@ const handlers = {
   /** @this {Run} */
   onDelete() {
     const error = { code: 'RUN_UNKNOWN', message: 'the run was deleted' }
+    // No further event follows, so this one uses all its 64 actions to tell subscribers.
     notify(hasEnded(this) ? this : { subscribers: this.subscribers, error }, 64)
     return true
   }

@@ -128,6 +128,7 @@ const checkArguments = (args) => {
  */
 const startRun = (instance, caller, args, callerRound) => {
   checkArguments(args)
+  // Any object may start a run.
   if (caller.object === undefined) authorize(instance, caller, 'start', { args })
   if (instance.state !== undefined && !hasExpired(instance)) return { isNew: false }
   if (instance.state === undefined && workflow.rules === 3 && rules < 3)
@@ -205,6 +206,9 @@ const integerOrZero = (value) => (typeof value === 'number' && Number.isInteger(
  */
 const journalPage = (run, index, offset) => {
   const entries = []
+  // A page has at least one entry, and at most half of PAGE.bytes of each body. Each step that an
+  // entry has begun counts as 256 bytes. A page that continues a body does not repeat the entry's
+  // steps.
   for (let bytes = 0; index < run.entries && entries.length < PAGE.entries; index++, offset = 0) {
     /** @type {ExportedEntry} */
     const entry = { ...readEntry(index), ...(offset === 0 ? readEffects(index) : {}) }

@@ -147,10 +147,15 @@ const showEntry = (entry, wasLogged) => {
  * @param {Entry} [fresh] the entry that this event has appended
  */
 export const catchUp = (run, fresh) => {
+  // The cursor lives and dies with the heap, so a fresh heap begins at the latest start.
   const cursor = real.cached('run', () => ({ position: run.first }))
   let entries = 0
   let bytes = 0
   execution.stepsLeft = Number.POSITIVE_INFINITY
+  // A replayed entry has to repeat its recorded effects exactly. A new entry may have recorded
+  // effects too, if the run has failed there and was resumed: it has to repeat those, and may do
+  // more. `run.done` does not pass an entry at which the function throws. For SLICE, each step that
+  // an entry begins counts as 256 bytes.
   while (cursor.position < run.entries && !hasThrown()) {
     if (entries > SLICE.entries || bytes > SLICE.bytes || execution.stepsLeft <= 0) return false
     const isReplay = cursor.position < run.done

@@ -37,7 +37,7 @@ const faultOf = (value) => {
   )
     return undefined
   // An instance is stored as its public fields. One that has only methods, such as a URL, would
-  // lose everything.
+  // lose everything. Its prototype has more keys than `constructor`.
   const isOpaque =
     ArrayBuffer.isView(value) ||
     (Object.keys(value).length === 0 && Reflect.ownKeys(prototype).length > 1)
@@ -78,6 +78,8 @@ const storable = (value, name) => {
     const fault = faultOf(part)
     if (fault !== undefined) throw invalid(fault)
     if (++items > REPORT.bytes) throw tooLarge()
+    // An item counts as 12 bytes, and each character or byte in it as 3. The size of a bigint is
+    // not estimated: it makes the host measure the whole value.
     mostBytes += typeof part === 'bigint' ? REPORT.bytes : 12
     if (typeof part === 'string' || part instanceof Uint8Array) mostBytes += 3 * part.length
     if (typeof part !== 'object' || part === null || part instanceof Uint8Array) return part

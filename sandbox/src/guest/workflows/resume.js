@@ -80,6 +80,9 @@ const isFailure = (entry) =>
  * @param {boolean} isRetry discards the failures that follow that entry
  */
 export const reopenCleanup = (run, isRetry) => {
+  // A cancelled run without `sentAtCancellation` has recorded no input after its end
+  // (formats.d.ts). Its journal is complete only if the function itself has ended at the last
+  // entry.
   const hasFunctionEnded =
     !run.cancellation || (readEffects(run.entries - 1).isEnd && run.done === run.entries)
   if (run.sentAtCancellation === undefined && !hasFunctionEnded)
@@ -93,6 +96,11 @@ export const reopenCleanup = (run, isRetry) => {
    * @type {Map<number, number>}
    */
   const retried = new Map()
+  // Walks back from the last entry. With `isRetry`, each failure on the way is discarded, so that
+  // its step is sent again. The walk stops at the first entry that has begun steps, or at a
+  // cancellation that the function has seen. It passes a failure of cleanup that has begun only
+  // calls which have failed too: those calls are taken out of the journal, and their numbers are
+  // used again.
   let index = run.entries - 1
   for (let count = 0; index > run.first && count < RETRIES; index--) {
     const [entry, { began }] = [readEntry(index), readEffects(index)]

@@ -124,6 +124,7 @@ const abandonmentOf = ({ abandonAt = NEVER, isSettling, state }) =>
  * @param {Run} run
  */
 const schedule = (run) => {
+  // The entries of earlier rounds that have yet to be deleted are work too (`wakeUp`).
   if (run.isBehind || run.removed < run.first) return wake(run, Date.now())
   const time = Math.min(dueOf(run), run.warmUntil ?? NEVER, abandonmentOf(run))
   if (time !== NEVER) wake(run, time)
@@ -158,7 +159,11 @@ export const appendStart = (run, args) => {
 const restart = (run, args) => {
   const earliest = run.restartedAt === undefined ? 0 : run.restartedAt + RESTART_MS
   run.restartedAt = Math.max(Date.now(), earliest)
+  // The next event sets the rules of the new round (`beginRound`).
   delete run.rules
+  // A cleanup that has failed in this round cannot be resumed once its journal is gone, so the
+  // failure is kept in `earlierCleanupError`. An inherited failure there makes room for it, but an
+  // earlier one of this run stays.
   if (run.firstCleanupError && !unlessInherited(run.earlierCleanupError)) {
     run.inheritedCleanupError = run.earlierCleanupError
     run.earlierCleanupError = run.firstCleanupError
@@ -246,6 +251,8 @@ const WHILE_LIVE = [
  *   that of the cleanup
  */
 export const endRun = (run, ending) => {
+  // A run that was not cancelled reports the first failure of a cleanup, or that one had yet to
+  // finish. `cancelled` is undefined for such a run.
   const unfinished = run.firstCleanupError ?? (run.isInCleanup && { ...ABANDONED })
   const cancelled = run.cancellation && {
     state: 'cancelled',
@@ -302,9 +309,11 @@ const rest = (run) => {
   run.waitsFor = waits
     .slice(0, 8)
     .map(({ kind, name, until }) => ({ kind, name: shortened(name), until }))
+  // A run that waits only for a `setTimeout` is shown as sleeping.
   if (rules >= 3 && waits.length === 0 && run.due !== undefined)
     run.waitsFor = [{ kind: 'sleep', name: '', until: run.due }]
   const warmUntil = Date.now() + WARM.ms
+  // Any wait but a sleep may end at any moment.
   const mayContinueSoon =
     (run.due ?? NEVER) < warmUntil || waits.some(({ kind }) => kind !== 'sleep')
   if (mayContinueSoon && run.entries - run.first > WARM.entries) run.warmUntil = warmUntil
@@ -327,6 +336,7 @@ const execute = (run, fresh) => {
   delete run.isRestarting
   delete run.warmUntil
   if (!catchUp(run, fresh)) return continueInNextEvent(run)
+  // An overdue timer may be the timeout of the step that is retried (RETRY_GRACE_MS).
   if (run.retry !== undefined && (earliestDue() ?? NEVER) <= Date.now())
     run.graceUntil = Date.now() + RETRY_GRACE_MS
   const { count, hasMore } = dispatch(run)
@@ -341,6 +351,7 @@ const execute = (run, fresh) => {
   run.isInCleanup = hasCleanups() || undefined
   run.hasFailedEarlier = hasFailedEarlier() || undefined
   run.cleanupStep = failedCleanup ? undefined : cleanupStep
+  // The time of the cleanup begins when the cancellation is thrown, and under revision 1 at once.
   if (run.isSettling && (rules === 1 || execution.isCancellationThrown)) beginCleanup(run)
   // `end` is set once all of the code is over, and has its `result`, `restart` or `thrown`. After a
   // cancellation only a failure of the cleanup is thrown, and `endRun` records the run as
@@ -438,7 +449,8 @@ export const wakeUp = (run) => {
   for (let count = 0; run.removed < run.first && count < 100;) count += removeEntry(run.removed++)
   const isLate = due !== undefined && time - due > LATE.ms
   const expectsInput = run.state === 'running' || run.waitsFor?.some(({ kind }) => kind !== 'sleep')
-  // A timer gets its grace only once.
+  // A late timer waits for inputs that an outage may have delayed (LATE). It gets that grace only
+  // once: afterwards `dueOf` is later than `due`.
   if (isLate && expectsInput && dueOf(run) === due) run.graceUntil = time + LATE.graceMs
   if (run.isBehind) return advance(run)
   if (dueOf(run) <= time) return takeInput(run, { type: 'timer' })

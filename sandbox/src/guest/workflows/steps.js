@@ -122,7 +122,8 @@ export const keepBegunSeries = () => {
 }
 
 /**
- * False once all code that awaited the step has stopped waiting, as after a lost race.
+ * False once all code that awaited the step has stopped waiting, as after a lost race. True also if
+ * its waiters are not counted, or if it has had none yet.
  * @param {PendingStep} step
  */
 export const isStillAwaited = (step) => step.waiters !== 0

@@ -194,6 +194,7 @@ export const failureOfCleanup = (end) => {
       thrown: Object.assign(coded('CLEANUP_ABANDONED', message), { stack: lateRefusal.stack })
     }
   }
+  // An unanswered request matters only if its method may have changed something.
   if (unanswered.values().every(({ name }) => /^(?:GET|HEAD|OPTIONS) /.test(name))) return undefined
   const message = 'a request has got no response, and may have taken effect'
   return { thrown: Object.assign(coded('REQUEST_UNANSWERED', message), { stack: '' }) }

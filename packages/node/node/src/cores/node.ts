@@ -183,7 +183,8 @@ function hasSuccessor(
   { self, isDown }: Pick<Parts, 'self' | 'isDown'>,
   homes: readonly NodeId[]
 ): boolean {
-  // An origin gives up once N nodes have declined.
+  // An origin gives up once N nodes have declined. So each home that is up has a successor, except
+  // the last.
   return homes
     .filter((node) => !isDown(node))
     .slice(0, -1)
@@ -674,6 +675,7 @@ export class Node {
         this.#ordered.order?.met(input.peer)
         return replication.up(input.peer, now)
       case 'peer.lost':
+        // Retries of requests that the peer has already run may now arrive here.
         if (!this.isDown(input.peer)) this.#coordinator.repeats.missedUntil(now)
         this.peers.lost(input.peer, now)
         if (input.isDisconnected) this.peers.disconnected(input.peer, now)
@@ -793,6 +795,8 @@ export class Node {
   }
 
   #leave(id: number, member: NodeId, now: Millis): void {
+    // The Raft groups may object only to the departure of a member that is up. One that is down can
+    // always be removed.
     const failure = this.isDown(member) ? undefined : this.#ordered.refusalToLeave(member)
     if (failure === undefined) this.membership?.leave(id, member, now)
     else this.#emit({ type: 'membership.departed', id, failure })

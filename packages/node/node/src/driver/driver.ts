@@ -513,6 +513,8 @@ export class Driver {
    */
   #endIteration(): void {
     if (this.#network === undefined) return
+    // A round may cause further inputs or handlers, which would come after its END_OF_ITERATION. So
+    // it repeats until that input was the last, unless the cores take none now.
     do {
       this.#feedGathered()
       while (this.#queuedHandlers.length > 0) this.#runHandlers()

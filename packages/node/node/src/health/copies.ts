@@ -224,6 +224,7 @@ export class CountTimes {
     // Each peer's counts cost this node about as much as its own.
     this.#restsUntil = now + turnOf(peers + 1, Math.min(COUNT_SPACING_MS, REST_FACTOR * tookMs))
     this.#peers = peers
+    // `#nextAt` is finite if a node has come or gone during the count, which may then be outdated.
     const isComplete = isFullyReplicated(copies) && this.#nextAt === Number.POSITIVE_INFINITY
     this.#holdsUntil = isComplete ? now + COUNT_AT_REST_MS : 0
     const intervalMs = copies.short.length > 0 ? COUNT_WHILE_MISSING_MS : COUNT_MS

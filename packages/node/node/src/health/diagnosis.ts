@@ -72,6 +72,7 @@ export function adviceOnDown(snapshot: Snapshot, them: string): string {
   if (countUp(snapshot) < quorum.n)
     return `${start}, or add a node${isRing ? ` and ${leave}` : ''}: none is left to take the missing copies`
   if (isRing) return `${start}, or ${leave}`
+  // The nodes that are down may have half or more of an object's N copies.
   if (2 * downOf(snapshot).length >= quorum.n)
     return `${start}: some objects may have too few of their copies on the other nodes`
   return `${start}, or do nothing: other nodes take the missing copies`

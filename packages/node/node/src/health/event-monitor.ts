@@ -169,6 +169,8 @@ export class EventMonitor {
     for (const [name, problem] of Object.entries(LASTING_PROBLEMS)) {
       const found = problem.find(snapshot)
       const mayLast = this.#conditions.get(name)?.isReported && problem.isInDoubt?.(snapshot)
+      // If the snapshot cannot show that a reported problem is over, its warning goes, but the log
+      // does not report its end yet.
       if (found === undefined && mayLast) this.#warnings.delete(name)
       else this.#track(name, found, now, problem)
     }

@@ -85,6 +85,9 @@ export class GroupsMonitor {
     // Among many peers, even the first poll for discovery waits a whole interval.
     const since =
       peers.length > FEW_PEERS ? Math.max(this.#polledAt, this.#firstCheckAt) : this.#polledAt
+    // A node that knows of groups polls after a change of peers, while some group does not serve,
+    // and in a small network also until a poll has found one that does. Any other node polls only
+    // in a small network: after a change, or for discovery.
     const mayBeInTrouble =
       leaderless + this.unavailable > 0 || (isSmall && this.counts.serving === 0)
     const isDiscoveryDue = now - since >= discoveryMs

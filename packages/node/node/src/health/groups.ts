@@ -37,6 +37,7 @@ export function judgeGroups(
     ...members,
     ...outgoing
   ]
+  // How many more members may stop before the majority is lost.
   const spareMembers = (members: readonly GroupMember[]): number =>
     members.filter(isHealthy).length - (Math.floor(members.length / 2) + 1)
   const phrase = (found: readonly GroupView[], one: string, many: string): string =>
@@ -71,6 +72,9 @@ export function judgeGroups(
         2 * members.filter(({ node }) => isDown(node)).length >= members.length)
   )
 
+  // Each of the following is undefined unless some group is in that state. `leaderless` and
+  // `faulty` take the worst that applies. `one` and `many` are the verb in the singular and the
+  // plural.
   const stateOf = (
     kind: string,
     found: readonly GroupView[],

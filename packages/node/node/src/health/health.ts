@@ -455,6 +455,7 @@ export class Health<Disk extends ObservedDisk = DiskHealth> {
     const isDown = (id: string): boolean =>
       node.isDown(id) && !(connected.has(id) && node.stalls.of(id) === 'disk')
     const isCurrent = ({ id, up }: SeenPeer): boolean => isDown(id) === (up === false)
+    // `up` is undefined for a peer that is neither connected nor known to be down (snapshot.ts).
     if (this.#seen?.of !== listed || !this.#seen.peers.every(isCurrent)) {
       const peers = listed.map(({ id }) => ({
         id,

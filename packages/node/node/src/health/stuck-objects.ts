@@ -41,6 +41,8 @@ export function stuckNotices(
     const keys = [...new Set(ofKind.flatMap((report) => report.keys))].sort()
     // Several nodes report the same object, so their counts do not add up.
     const count = Math.max(keys.length, ...ofKind.map((report) => report.count))
+    // The count is exact if no report is partial, and either there is only one, or each names all
+    // its keys.
     const isExact = ofKind.every(
       (one) => !one.isPartial && (ofKind.length === 1 || one.count === one.keys.length)
     )

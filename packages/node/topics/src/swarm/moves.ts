@@ -121,6 +121,8 @@ export class Moves {
     // The socket may have resumed through a relay while the direct connection came back, so it is
     // checked for a move at once.
     if (!tended.socket.isSilent) return isResuming ? this.#tend(tended) : undefined
+    // The socket is still silent, so the next attempt follows after a pause. Meanwhile `attempt`
+    // holds a controller that only cancels this timer.
     const cancel = this.#parts.after(PAUSE_MS, () => {
       tended.attempt = undefined
       this.#tend(tended)

@@ -99,6 +99,8 @@ export class Peers {
   /** The peers to dial now. They count as connecting from here on. */
   startDials(now: number): Target[] {
     const isDue = ({ sightings, retryAt }: Peer): boolean => sightings.size > 0 && retryAt <= now
+    // 1 for a peer that has probably crashed, so that it is dialled last: only the topic lists it,
+    // and it has missed a renewal there.
     const isOverdue = ({ sightings, announcedAt = now }: Peer): number =>
       Number(
         sightings.keys().every((source) => source === 'topic') && now - announcedAt > OVERDUE_MS
@@ -106,11 +108,13 @@ export class Peers {
     const due = this.#in('idle')
       .filter(isDue)
       .sort((a, b) => isOverdue(a) - isOverdue(b) || a.failures - b.failures || a.lot - b.lot)
+    // `expected` are the peers that have a socket, or will probably have one soon.
     const prompt = this.#in('connecting').filter(({ since }) => now < since + SLOW_DIAL_MS)
     const expected = [...this.#in('open', 'greeting'), ...prompt]
     // Rule 2: the next peer on the ring is dialled however many sockets there are.
     const [next] = this.#ring([...expected, ...due])
     const chosen = new Set(next?.state === 'idle' ? [next] : [])
+    // Rule 1.
     for (const peer of due) if (expected.length + chosen.size < this.#target) chosen.add(peer)
     const started = [...chosen].slice(0, PARALLEL_DIALS - this.#in('connecting', 'greeting').length)
     for (const peer of started) Object.assign(peer, { state: 'connecting', since: now })
@@ -136,6 +140,7 @@ export class Peers {
    */
   startGreeting(id: string): boolean {
     const [peer, held] = [this.#peer(id), this.#in('open', 'greeting')]
+    // The socket is wanted by rule 1, or by rule 2 if the peer is the next on the ring.
     const isWanted = held.length < this.#target || this.#ring([...held, peer])[0] === peer
     peer.state = isWanted ? 'greeting' : 'idle'
     return isWanted

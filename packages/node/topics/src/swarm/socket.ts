@@ -186,6 +186,7 @@ export class Socket extends LikeTcp implements SwarmSocket {
   leave(): void {
     const close = (): void => {
       this.#sayBye(LEFT, 'this node has left the topic')
+      // If the peer has ended, the program may first read to that end.
       if (this.#hasPeerEnded && !this.readableEnded)
         this.prependOnceListener('end', () => this.destroy())
       else this.destroy()
@@ -309,8 +310,12 @@ export class Socket extends LikeTcp implements SwarmSocket {
     if (payload.length < COUNT_BYTES) return false
     const count = payload.readUIntBE(0, COUNT_BYTES)
     if (type === FRAME.resumed) return this.#onResumed(count)
+    // In all other frames, the count is a position in this node's data, up to which that has
+    // arrived.
     if (count > this.#sent) return false
     this.#confirmed = Math.max(this.#confirmed, count)
+    // A peer may end only once, but repeats its `end` when it resumes. The byte after the count of
+    // a `bye` is the reason.
     if (type === FRAME.credit) {
       this.#credit = count
       this.#untaken.dropUpTo(count)
@@ -483,7 +488,10 @@ export class Socket extends LikeTcp implements SwarmSocket {
     else this.destroy(this.#over)
   }
 
-  /** Closes a socket whose link is over, once the program has read what has arrived. */
+  /**
+   * Closes a socket whose link is over, once the program has read what has arrived. It closes with
+   * the error if the peer had not ended its direction, or if it lacks some of what was written.
+   */
   #closeWhenRead(): void {
     if (!this.#hasPeerEnded) {
       const hasReadAll = this.#unread.length === 0 && (this.readableLength === 0 || this.#isStarved)

@@ -272,9 +272,12 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
   #settleReady(): void {
     const { lan } = this.#parts
     const { mainline } = this.#routes
+    // The topic's objects count as a source, unless the node has Mainline and no network.
     const asksNetwork = mainline === undefined || this.#hasNetwork
     const hasSearched =
       mainline === 'searched' || (asksNetwork && this.#isAnnounced && this.#hasSearched)
+    // No failure counts while Mainline is still searching. A failure rejects `ready` only if no
+    // source has been searched, and the LAN cannot bring peers either.
     const mainlineFailure = mainline instanceof Error ? mainline : undefined
     const failure =
       mainline === 'searching' ? undefined : asksNetwork ? this.#networkFailure : mainlineFailure
@@ -393,6 +396,7 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
     if (!(this.#links.has(id) || this.#dials.has(id)) || this.#refuses(id))
       return refuse('stranger')
     if (this.listenerCount('socket') === 0) return refuse('deaf')
+    // The count includes the first socket.
     if (this.#moves.countWith(id) > FURTHER_SOCKETS) return refuse('full')
     this.#dialler.answer(wire, this.#count)
     const socket = this.#socketOn(wire, greeting, undefined, () => {})
@@ -460,6 +464,7 @@ export class JoinedSwarm extends EventEmitter<SwarmEvents> implements Swarm {
 
   #onOver(id: string, { bytesRead, bytesWritten }: Socket, isOnPurpose: boolean): void {
     this.#links.delete(id)
+    // A socket that has carried data both ways has worked, however short it was.
     if (bytesRead > 0 && bytesWritten > 0) this.#peers.resetBackoff(id)
     this.#peers.ended(id, this.#parts.now(), isOnPurpose)
     if (!isOnPurpose || this.#links.size === 0) this.#searchSoon()

@@ -99,6 +99,8 @@ export class Wire {
     const header = this.#take(HEADER_BYTES)
     const length = header.readUIntBE(1, HEADER_BYTES - 1)
     if (this.#unreadBytes < length && !(await this.#awaits(length))) return undefined
+    // If a large first part of the payload ends with its chunk, that part becomes a piece of its
+    // own, so that it need not be copied (VIEW_BYTES).
     const first = Math.min(length, this.#chunks[0]?.length ?? 0)
     const lengths = first >= VIEW_BYTES && first < length ? [first, length - first] : [length]
     return { type: header.readUInt8(), pieces: lengths.map((one) => this.#take(one)), length }

@@ -137,6 +137,7 @@ async function abandonGroups({ storage, feed, started, onUnwritten }: ClusterIni
   for (;;) {
     try {
       // Writes are applied in order, so the core's last one is durable after this one.
+      // No such note exists, so the write itself changes nothing.
       await storage.write([noteChange('barrier', null)])
       if (hasOrder(storage)) await writeInBatches(storage, orderRemovals(storage))
       return feed({ type: 'order.reopen' })

@@ -125,8 +125,11 @@ function copyAfter(
   before: Copy | undefined,
   { record, local, index, forgotten }: Store
 ): Copy | undefined {
+  // An undefined part of the change stays as it was, and so is known only if `before` is.
   const localAfter = local === undefined ? before?.local : local
   if (forgotten || localAfter === undefined) return undefined
+  // A record is written only together with its index entry. A new index entry also replaces the
+  // bytes that the old one has counted (`held`).
   if (index === undefined) return before && { ...before, local: localAfter }
   if (record === undefined) return before && { ...before, local: localAfter, held: undefined }
   return { record, mark: { n: index.n, epoch: index.epoch }, local: localAfter }

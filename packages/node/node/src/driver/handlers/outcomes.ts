@@ -72,6 +72,8 @@ function encodeSuccess(outcome: Finished | Stored, usage: Usage, given: Invocati
   // limit, which the node's limits do not raise.
   const replyBytes = given.event === 'get' ? PLAIN_VALUE_BYTES : VALUE_BYTES
   const { decision, stateChanged, localChanged, handlers, actions } = outcome
+  // A `Stored` outcome has its state encoded already. Otherwise an unchanged state keeps the bytes
+  // that it came with, and only a new one is encoded here.
   const success: Mutable<Succeeded> = {
     ok: true,
     decision,

@@ -76,6 +76,7 @@ function withMarks(outcome: Finished | Stored, { source }: Invocation): Finished
   if (!outcome.actions.some(({ type }) => type === 'send')) return outcome
   const marked = (action: Action): Action => {
     if (action.type !== 'send') return action
+    // The positions of the arguments to mark. `meaningOf` is asked only if there are any.
     const absent =
       action.undefinedAt?.length && !meaningOf(source).hasUndefinedArguments
         ? []

@@ -52,6 +52,7 @@ function inHeader({ name, value, isHidden }: Header): string[] {
   const [, scheme = '', rest = value] = /^([a-z][\w-]*) +(.+)$/i.exec(value) ?? []
   if (/^basic$/i.test(scheme)) return [rest, ...inBasic(Buffer.from(rest, 'base64').toString())]
   const pairs = rest.split(/\s*[;,]\s*/)
+  // Undefined unless the value consists of pairs. The `=` at the end of base64 makes no pair.
   const inner = pairs.every((pair) => /^[\w.-]+=[^=]/.test(pair)) ? inPairs(pairs) : undefined
   if (inner?.length) return inner
   // No pair stands out, so every value of a secret header counts.
@@ -91,6 +92,8 @@ function isSecretName(name: string): boolean | undefined {
 function looksSecret(encoded: string): boolean {
   const text = percentDecoded(encoded)
   if (text.length < 12 || !/[a-z]/i.test(text)) return false
+  // Without its dates and versions such as `v2`, the text is split into runs of digits and of
+  // letters, also at each capital that begins a word. `noise` is the runs that are no words.
   const runs = text
     .replace(/20\d\d-?[01]\d-?[0-3]\d|\bv\d+\b/g, ' ')
     .match(/[A-Z]?[a-z]+|[A-Z]+(?![a-z])|\d+/g)

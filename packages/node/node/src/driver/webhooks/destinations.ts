@@ -145,6 +145,8 @@ export function closedPaths(all: Destinations, sender: string): string[] {
   const urls = [...all].map(([name, { url }]) => [name, baseOf(url)] as const)
   const open = new Map(urls.filter(([name]) => mayUse(users, name, sender)))
   return urls.flatMap(([name, url]) => {
+    // `wider` is the open destination that this URL lies below. The second route also knows the
+    // closed destinations, and finds nothing if one of them is narrower.
     const wider = route(url, open, users, sender)?.destination
     if (wider === undefined || route(url, new Map(urls), users, sender)) return []
     return `webhooks of ${sender} to ${wider} fail if their path lies below the destination ${name}; to allow them, add ${sender} to its "classes"`

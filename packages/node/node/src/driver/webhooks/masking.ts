@@ -87,6 +87,8 @@ export class Mask {
     const original = undecoded(start.toString('latin1'))
     const steps = decodings(original)
     const isMasked = this.#marks(steps)
+    // `end` splits the start. It is the first byte at which, after any step of unescaping, a
+    // credential or an escape may have begun that further bytes would complete.
     let end = Math.min(
       ...decodings(original, true).map((step) => step.origins[this.#openAt(step.text)] as number)
     )
@@ -238,6 +240,8 @@ function spellingsOf(credential: string): string[] {
  */
 function formsOf(credential: string): string[] {
   const bytes = Buffer.from(credential, 'latin1')
+  // Base64 turns three bytes into four characters. The slice keeps only the characters that depend
+  // on the credential alone, and not on the unknown bytes before or after it.
   const embedded = [0, 1, 2].map((offset) =>
     Buffer.concat([Buffer.alloc(offset), bytes])
       .toString('base64')
@@ -266,6 +270,7 @@ function undecoded(text: string): Decoded {
  */
 function decodings(original: Decoded, isStart = false): Decoded[] {
   const trimmed = (step: Decoded): Decoded => {
+    // The longest escape, a surrogate pair, has 12 characters.
     const open = isStart ? OPEN_ESCAPE.exec(step.text.slice(-12))?.[0] : undefined
     return open === undefined
       ? step
@@ -322,6 +327,7 @@ function unescaped(before: Decoded): Decoded {
 function meaningOf(sequence: string): string {
   const lower = sequence.toLowerCase()
   if (/^(%|\\x)/.test(lower)) return String.fromCharCode(Number.parseInt(lower.slice(-2), 16))
+  // The leading 0 makes `x41` the number `0x41`, and leaves `65` decimal.
   if (lower.startsWith('&#')) return bytesOf(String.fromCodePoint(Number(`0${lower.slice(2, -1)}`)))
   if (lower.startsWith('&')) return ENTITIES[lower.slice(1, -1) as keyof typeof ENTITIES]
   return lower === "\\'" ? "'" : bytesOf(JSON.parse(`"${lower}"`))
