@@ -310,6 +310,7 @@ export class TrackerAdmin {
 
   #viewOf(key: string): KeyView {
     const { policy, traffic } = this.#parts
+    // A revoked or unknown key is shown without an expiry.
     const until = policy.untilOf(key) || NEVER
     const [uploaded, downloaded] = traffic.of(key)
     return {

@@ -54,6 +54,7 @@ export class SharedMap {
       if (!Array.isArray(entry) || typeof entry[0] !== 'number') continue
       const [at, value = null] = entry as [number, Value?]
       const [heldAt = Number.NEGATIVE_INFINITY, held] = this.#entries.get(name) ?? []
+      // At equal times the greater JSON wins, so that all gateways choose alike.
       if (at > heldAt || (at === heldAt && JSON.stringify(value) > JSON.stringify(held)))
         this.#entries.set(name, [at, value])
     }

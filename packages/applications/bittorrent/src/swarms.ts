@@ -120,7 +120,8 @@ export interface Swarms {
    */
   readonly timing?: 'cheap' | 'probe' | undefined
   /**
-   * Resolves when the announcement is durable, or will be within a second (swarm/write-behind.ts).
+   * Resolves when the announcement is durable, or when a busy gateway has put off storing it
+   * (swarm/write-behind.ts, and `commitLazily` in ledger/ledger.ts).
    */
   announce(infoHash: Uint8Array, peer: Endpoint, what: Announcement): Promise<void>
   /**

@@ -135,6 +135,8 @@ export class Caller {
    * little later if the node does not.
    */
   #limitWait(http: HttpRequest, { wait, signal }: RequestOptions) {
+    // A `wait` that is not of this form, such as `1h`, counts as the longest one. The cap of 2 **
+    // 30 keeps the sum below 2 ** 31, at which a timer would overflow and fire at once.
     const [, count, unit] = /^(\d+)(ms|s|m|)$/.exec(String(wait)) ?? []
     const waitMs = Number(count ?? Infinity) * (unit === 'm' ? 60_000 : unit === 's' ? 1_000 : 1)
     const timeoutMs = Math.min(this.#init.timeoutMs, 2 ** 30)

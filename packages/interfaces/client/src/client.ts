@@ -125,6 +125,7 @@ export class Client extends KeySpace {
     super({ ...common, connection, isOrdered: false })
     this.ordered = new KeySpace({ ...common, connection: hedging, isOrdered: true })
     const sourceAt = (node: Transport) => gatewaySource(node, timeoutMs, closing.signal)
+    // An address that is listed twice must not count as two gateways.
     const distinct = oneForEach.filter((_, at) => addresses.indexOf(addresses[at] as string) === at)
     // Rotate the list to start at the randomly preferred node, so that clients spread over the
     // nodes.

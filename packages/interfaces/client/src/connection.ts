@@ -257,6 +257,8 @@ export class Connection implements Transport {
       idempotencyKey === undefined
         ? http.headers
         : { ...http.headers, 'idempotency-key': idempotencyKey, 'halley-elapsed': elapsed }
+    // `text` was serialized once, in `ask`. The id and the headers are spliced in after its opening
+    // brace.
     link.send(request, `{"id":${id},"headers":${JSON.stringify(headers ?? {})},${text.slice(1)}`)
     request.onSent?.(link.channelOf(id, headers))
   }
@@ -361,6 +363,8 @@ export class Connection implements Transport {
     const nowMs = steadyMs()
     // All nodes are tried without delay, and then again with exponential backoff.
     this.#failures++
+    // A pause that the node has asked for is shortened at random, so that its clients do not return
+    // together.
     const rounds = Math.floor(this.#failures / this.#nodes.length)
     if (this.#failures % this.#nodes.length === 0)
       this.#connectMs =

@@ -275,6 +275,7 @@ class Call {
     if (turn !== undefined) turn.lead = lead
     const attempt = new AbortController()
     this.#attempts.set(at, attempt)
+    // An attempt that is no longer listed has ended before, or was aborted by `#stop`.
     const ended = (outcome: Reply | HalleyError) => {
       if (this.#attempts.get(at) !== attempt) return
       this.#attempts.delete(at)
@@ -386,6 +387,8 @@ class Call {
     if (queue !== undefined) queue.failure = this.#reason
     this.#firstFailureMs ??= steadyMs()
     const { timeoutMs, onPart } = this.#terms
+    // A request with `wait` has no deadline, so it is given up `retryMs` after its first failure. A
+    // watch (it has `onPart`) is retried without end.
     const isOverdue =
       timeoutMs === Infinity &&
       onPart === undefined &&
@@ -408,6 +411,8 @@ class Call {
     // A query function changes nothing, so its outcome is never in doubt.
     if (this.#http.path.startsWith(QUERIES_PATH))
       return this.#fail(reason ?? new HalleyError('TIMEOUT', 'no node answered the query in time'))
+    // From here on an attempt may have run, so the error has to say `outcome: 'unknown'`. It quotes
+    // the failure of another attempt only if that says more than that a node is gone.
     if (reason?.details.outcome !== undefined) return this.#fail(reason)
     if (reason === undefined || !isAboutCluster(reason))
       return this.#fail(unknownOutcome(this.#http))

@@ -102,6 +102,7 @@ export class KeySpace {
       })
     let reply: Reply
     try {
+      // A get of the own copy always counts as repeatable, and an ordered get never does.
       reply = await ask((ownCopy ?? repeatable) && !this.#isOrdered)
     } catch (error) {
       // The get may have run, and the nodes cannot tell. It is repeated only if the object has no
@@ -300,6 +301,7 @@ export class KeySpace {
     // A write that names the version it replaces is safe to repeat, because it fails the second
     // time. No other condition, and no context, keeps a handler from running again.
     const isRepeatable = repeatable || ifMatch !== '*'
+    // A write that the caller has declared `repeatable` needs no id, unless it is ordered.
     const idempotencyKey = repeatable && !this.#isOrdered ? undefined : this.#nextId()
     return { isRepeatable, idempotencyKey, timeoutMs: this.#timeoutMs, signal }
   }

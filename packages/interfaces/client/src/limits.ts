@@ -11,6 +11,7 @@ const KiB = 1024
 /** In bytes. */
 const LIMITS = {
   key: KiB,
+  /** 1 MiB of bytes or text, and the five bytes in which CBOR encodes their length. */
   value: 1024 * KiB + 5,
   payload: 64 * KiB,
   presence: 4 * KiB,

@@ -193,9 +193,12 @@ export class Link<Request extends LinkRequestOptions> {
 
   /**
    * Called at each tick. Pings a node that is silent, and abandons it if no answer comes: it may be
-   * paused, or the network may be cut. Also ends a connection that does not open in time.
+   * paused, or the network may be cut. Also ends a connection that does not open in time, and sends
+   * the keep-alive `{}` while a long answer arrives.
    */
   check(nowMs: number, { connect, silent, pong }: typeof TIMEOUTS): void {
+    // An open link is overdue `pong` after an unanswered ping, and never without a ping. A node
+    // that reports no progress also gets the time to receive what was sent before the ping.
     const uploadMs = this.#pieces === undefined ? this.#unconfirmed / CHARACTERS_PER_MS : 0
     const dueMs = this.isOpen
       ? (this.#pingedMs ?? Infinity) + pong + uploadMs

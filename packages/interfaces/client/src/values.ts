@@ -60,6 +60,8 @@ function cborBytes(value: unknown): number {
   const sum = (parts: readonly unknown[]) =>
     parts.reduce<number>((all, part) => all + cborBytes(part), 0)
   if (typeof value === 'string') return cborBytes(new TextEncoder().encode(value))
+  // The 10 here and the 16 below are generous allowances for tags and headers. A number that is no
+  // integer takes at most 9 bytes, and CBOR stores a negative integer n as -1 - n.
   if (typeof value === 'bigint') return 10 + value.toString(16).length
   if (typeof value === 'number')
     return Number.isSafeInteger(value) && !Object.is(value, -0)

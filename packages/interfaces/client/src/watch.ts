@@ -183,6 +183,8 @@ export class Watch<State extends { readonly error?: HalleyError }> {
   async #jwtOf(jwts: Jwts): Promise<string | undefined> {
     try {
       const { timeoutMs } = this.#client
+      // After a change of user, the function has just returned the JWT. Otherwise it is called, and
+      // is asked for a fresh JWT if a node has refused the last one.
       const own = this.#hasNewLogin
         ? jwts.latest.jwt
         : await jwts.get(this.#refusals > 0, timeoutMs, this.#round.signal)

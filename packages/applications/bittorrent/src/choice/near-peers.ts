@@ -54,6 +54,7 @@ export function nearPeers(
     Math.max(0, Math.abs(rttMs - own) - PROXIMITY.nearMs)
   const ranked = sortedBy(drawn, excessOf)
   const neighbours = ranked.filter((peer) => excessOf(peer) === 0).length
+  // One place in nine is kept for the random peers.
   const room = wanted - Math.round(wanted / (CHOSEN_PER_RANDOM + 1))
   const chosen = new Set(ranked.slice(0, Math.min(room, Math.max(MIN_PEERS, neighbours))))
   const random = drawn

@@ -134,6 +134,8 @@ export class Feed {
     let hasReachedAfter = after === undefined || after <= 0
     let next = after
     for await (const entry of this.#from(after ?? 0)) {
+      // `next` is the position of the last entry that the reader has. A jump beyond it means that
+      // the oldest batches were deleted.
       next ??= entry.position - 1
       if (entry.position > next + 1)
         throw invalid(
@@ -163,6 +165,7 @@ export class Feed {
         const bytes = inflateRawSync(value as Uint8Array, {
           maxOutputLength: BATCH_ENTRIES * ENTRY_BYTES
         })
+        // The row is named by its last entry, so this is the position before its first one.
         let position = Number(key.slice(BATCH_PREFIX.length)) - bytes.length / ENTRY_BYTES
         for (let at = 0; at < bytes.length; at += ENTRY_BYTES)
           yield entryAt(bytes, at - ENTRY.at, ++position)

@@ -75,6 +75,7 @@ export class Inspector {
   async peers(infoHash: Buffer, cursor = '0-', limit: number): Promise<PeersPage> {
     const [, first, after = ''] = /^([01])-([\da-f]*)$/.exec(cursor) ?? []
     if (first === undefined) throw invalid('"after" has to be the "next" of a page')
+    // One peer more than `limit` is collected, to learn whether there is a next page.
     const found: { readonly place: string; readonly peer: PeerView }[] = []
     for (const [at, source] of this.#sourcesOf(infoHash).entries()) {
       if (at < Number(first) || found.length > limit) continue

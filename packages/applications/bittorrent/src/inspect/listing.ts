@@ -65,6 +65,7 @@ export async function listSwarms(
     swarms.push(...step.swarms)
     isPartial ||= step.isPartial === true
     place = step.next ?? {}
+    // A stage that has more ends the page, unless nothing was found yet.
     if (step.next === undefined) stage++
     else if (swarms.length > 0) break
   }
@@ -139,6 +140,7 @@ export async function lookUp<T>(
 
 function parseCursor(cursor: string): { stage: number; place: Place } {
   const text = Buffer.from(cursor, 'base64url').toString()
+  // The text is the JSON `[stage, page, after]`. Two sources have four stages.
   const [, stage, page, after] = /^\[([0-3]),"([\w-]*)","([\w:/]*)"\]$/.exec(text) ?? []
   if (stage === undefined) throw invalid('"after" has to be the "next" of a page')
   return { stage: Number(stage), place: { page: page || undefined, after: after || undefined } }

@@ -348,6 +348,10 @@ export class Ledger {
     return this.#log.isDirty && this.#lazyWrites.take(this.now)
   }
 
+  /**
+   * Reads the other logs for a round. Once they have been loaded, a failure or a delay is only
+   * counted, and the round continues with the tables as they are.
+   */
   async #read(): Promise<void> {
     if (this.#isLoaded)
       return within(limits.READ_MS, this.#readLogs()).catch(() => this.#counts.add('logFailures'))

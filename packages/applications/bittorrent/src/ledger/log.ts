@@ -136,6 +136,8 @@ export class LogWriter {
     const context = seen ?? encodeContext(key, EMPTY_VECTOR)
     this.#contexts.set(key, UNKNOWN)
     const result = await this.#node.put(key, { value: part as unknown as Value, context })
+    // If the put has left siblings, the context stays UNKNOWN. The next put then reads one that
+    // covers them all.
     if (result.concurrent === undefined) this.#contexts.set(key, result.context)
   }
 

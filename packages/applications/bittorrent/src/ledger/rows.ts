@@ -29,9 +29,10 @@ export class Rows {
   /** @param contentBytes of the key and what follows it */
   constructor(keyBytes: number, contentBytes: number) {
     this.#keyBytes = keyBytes
-    // The last word links a row to the next one of its chain. In an unused row it is negative, and
-    // links the unused rows.
+    // The last word links a row to the next one of its chain. In an unused row it links the unused
+    // rows, and is inverted (`~`), so that it is negative.
     this.rowBytes = 4 * Math.ceil(contentBytes / 4) + 4
+    // The row at offset 0 is never used, so reading a field of "no row" gives zeros.
     this.end = this.rowBytes
     this.#factors = randomFillSync(new Int32Array(keyBytes))
     this.bytes = Buffer.alloc(FIRST_ROWS * this.rowBytes)
@@ -103,7 +104,9 @@ export class Rows {
     let sum = 0
     for (let index = 0; index < factors.length; index++)
       sum = (sum + Math.imul(factors[index]!, source[at + index]!)) | 0
-    // Without this mixing, an unlucky factor would put consecutive ports into one bucket.
+    // Without this mixing, an unlucky factor would put consecutive ports into one bucket. The
+    // number of buckets is a power of two, and the shift keeps just enough of the highest bits to
+    // index them.
     return Math.imul(sum ^ (sum >>> 15), 0x2c1b3c6d) >>> (Math.clz32(this.#buckets.length) + 1)
   }
 

@@ -20,6 +20,8 @@ export async function droppedAt(local: Endpoint): Promise<number> {
  */
 export function droppedIn(table: string, { ip, port }: Endpoint): number {
   const bytes = Buffer.from(ipBytes(ip))
+  // The table has `ADDRESS:PORT` in hex, with each 32 bits of the address in the machine's byte
+  // order. So 127.0.0.1:6881 is usually `0100007F:1AE1`.
   const own = (endianness() === 'LE' ? bytes.swap32() : bytes).toString('hex').toUpperCase()
   const sockets = table.split('\n').flatMap((line) => {
     const cells = line.trim().split(/\s+/)

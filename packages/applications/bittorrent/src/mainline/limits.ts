@@ -99,7 +99,10 @@ export const FOLLOW_UPS = {
 // ── rate limits ──
 // Requests per second from one address, and from all. `burst` seconds' worth may come at once.
 
-/** `start` admits a seedbox with 5,000 torrents. */
+/**
+ * `start` is the largest burst of one address (../rates.ts): a seedbox that starts with 5,000
+ * torrents.
+ */
 export const ANNOUNCEMENTS = { address: 20, all: 20_000, burst: 10, start: 5_000 } as const
 /** Puts of items. Each verifies a signature, and is a durable write. */
 export const PUTS = { address: 5, all: 2_000, burst: 10 } as const

@@ -135,6 +135,7 @@ export class Nearest {
       return [...gateways, ...others].slice(0, BUCKET_NODES)
     }
     const others = nodesNear(target)
+    // Gateways get NAMED_GATEWAYS places, and also those that the other nodes leave free.
     const named = gateways.slice(0, Math.max(NAMED_GATEWAYS, BUCKET_NODES - others.length))
     const added = others.slice(0, BUCKET_NODES - named.length)
     // A shortened answer (proofs.ts) keeps only the first nodes. So nodes that are unreachable, or
@@ -144,6 +145,9 @@ export class Nearest {
     return [...first, ...added.filter((node) => !comesFirst(node))]
   }
 
+  /**
+   * Changes whenever a routing table or the list of gateways does, because each version only grows.
+   */
   #versions(): number {
     let sum = this.#gateways.version
     for (const { version } of this.#tables.values()) sum += version

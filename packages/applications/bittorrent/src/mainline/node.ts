@@ -118,6 +118,7 @@ export class MainlineNode {
     }
     if (message.kind === 'query') this.#receiveQuery(message, from, packet.length)
     else if (message.kind === 'malformed') {
+      // The sender counts as read-only, so that it is not pinged for the sake of an error.
       const refusal = { error: 'protocol', text: message.reason } as const
       this.#reply(
         refusal,
@@ -193,6 +194,7 @@ export class MainlineNode {
     const now = this.#options.now()
     const infoHash =
       query.method === 'get_peers' ? bytesOf(query.args, 'info_hash', ID_BYTES) : undefined
+    // Only a lookup passes the intake, where it is charged to its address and to its swarm.
     const holders = infoHash && holdersOf(from.ip, infoHash)
     if (holders && this.#intake.refuses(holders)) {
       counts.busy(OVERLOADED)
@@ -207,6 +209,7 @@ export class MainlineNode {
     else reply(result)
     if (!query.readOnly) this.#pingNewcomer(query.id, from, now)
     if (roundTrip === undefined || infoHash === undefined || !this.#options.followsUp?.()) return
+    // A client that asks for no seeds (BEP 33) is a seed itself.
     const seed = query.args.get('noseed') === 1
     const asker = { client: { ...from, roundTrip }, seed, program: programOfNode(query.version) }
     this.#followUps.asked(infoHash, asker, now)
@@ -328,6 +331,7 @@ export class MainlineNode {
   }
 }
 
+/** The bencode by which a `get_peers` query is recognized without parsing it. */
 const LOOKUP = Buffer.from('1:q9:get_peers')
 const MAX_CONCURRENT_PINGS = 8
 

@@ -5,8 +5,8 @@
 //   1. An answer that is longer than its query is sent only to a proven address. An address is
 //      proven for 15 minutes when it answers a query of ours or shows a valid token.
 //   2. An unproven address is pinged, and its answer waits for the reply, which takes one round
-//      trip. A ping is shorter than any query. Each address gets at most one per minute, and all
-//      together `CHALLENGES.all` a second.
+//      trip. A ping is shorter than any query. An address that does not reply gets no further one
+//      from here for a minute, and all together get `CHALLENGES.all` a second.
 //   3. If no reply comes, or if the client says that it answers no queries (BEP 43), the answer is
 //      shortened to the length of the query.
 //   4. Items, samples and filters cannot be shortened. They are sent in full, but at a low rate

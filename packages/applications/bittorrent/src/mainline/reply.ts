@@ -106,6 +106,7 @@ export function encodeInFull(
   const bare = encodeReply(transaction, rest, ip)
   let room = ANSWER_BYTES - bare.length
   if (room < 0) return encodeReply(transaction, rest)
+  // As many whole nodes of a list as fit. It takes their bytes from `room`.
   const fitting = (all: Uint8Array | undefined, of: Family) => {
     if (all === undefined || room < NODES_FRAME) return {}
     const near = all.subarray(0, Math.floor((room - NODES_FRAME) / NODE_BYTES[of]) * NODE_BYTES[of])
@@ -178,7 +179,8 @@ function valueBytes(family: Family): number {
   return COMPACT_BYTES[family] + (family === 4 ? 2 : 3)
 }
 
-// Without lists and items, an answer has less than 400 bytes.
+// An upper bound for the buffer of an answer. A peer takes at most 21 bytes (IPv6), and the two
+// filters 530. Without lists and items, an answer has less than 400 bytes.
 function maxSizeOf({ values, filters, nodes, nodes6, item, sample }: Reply): number {
   const lists = (values?.length ?? 0) * 21 + (filters === undefined ? 0 : 530)
   const more = (nodes?.length ?? 0) + (nodes6?.length ?? 0) + (item?.v.length ?? 0)

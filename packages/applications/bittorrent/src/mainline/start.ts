@@ -298,6 +298,7 @@ function placesOf(listen: readonly string[]): Endpoint[] {
     return { ip: host === 'localhost' ? '127.0.0.1' : host, port }
   })
   const families = new Set(places.map(({ ip }) => familyOf(ip)))
+  // Each place has to be an IP address, not a name, and no two may have the same family.
   const wrong = places.find(({ ip }) => !/^[0-9.]+$|:/.test(ip) || places.length !== families.size)
   if (wrong === undefined) return places
   const address = showEndpoint(wrong)

@@ -262,6 +262,8 @@ export function createPacer(): (node: string, now: number) => number {
       if (at > now) break
       fullAt.delete(other)
     }
+    // `next - now` is the time until the bucket is full again. Up to a burst's worth of that is
+    // free, so a result of 0 or less means no wait.
     return next - now - PACE.burst * PACE.pauseMs
   }
 }

@@ -56,11 +56,13 @@ export function itemOf(k: Uint8Array, payload: Buffer): Item | string {
  * Undefined if the item is not a signed packet: BitTorrent clients can store any value under a key.
  */
 export function packetOf({ v, sig, seq }: Item): SignedPacket | undefined {
+  // `v` has to be a bencoded string: its length in digits, a colon, and the DNS packet.
   const [length = ''] = /^\d+:/.exec(Buffer.from(v.subarray(0, 8)).toString('latin1')) ?? []
   const packet = Buffer.from(v.subarray(length.length))
   const ttl = length === '' ? undefined : ttlOf(packet)
   if (ttl === undefined || sig === undefined || seq === undefined) return undefined
   const timestamp = BigInt(seq)
+  // A timestamp is not negative, and has at most 63 bits, as in `itemOf`.
   if (timestamp !== BigInt.asUintN(63, timestamp)) return undefined
   const payload = Buffer.concat([sig, Buffer.alloc(8), packet])
   payload.writeBigUInt64BE(timestamp, 64)

@@ -113,6 +113,7 @@ async function get(
   k: Buffer,
   { headers }: IncomingMessage
 ): Promise<Reply> {
+  // The target of a mutable item depends only on `k`, so any `v` will do.
   const item = await items.get(targetOf({ k, v: k }))
   const packet = item && packetOf(item)
   counts.add('pkarrGets')

@@ -9,6 +9,10 @@ const LINE_CHARACTERS = 1024 * 1024
 
 /** A hash of version 2 has 64 digits, of which clients announce the first 40 (BEP 52). */
 const HASH = /^["']?([\da-f]{40})(?:[\da-f]{24})?(?![\da-f])/i
+/**
+ * The hash in a magnet link: `xt=urn:btih:HASH` for version 1, and `xt=urn:btmh:1220HASH` for
+ * version 2. The link may be escaped for a URL or for HTML.
+ */
 const MAGNET = /(?:[?&]|&amp;)xt(?:\.\d+)?=urn(?::|%3A)(?:btih(?::|%3A)|btmh(?::|%3A)1220)(\w+)/gi
 const BASE32 = 'abcdefghijklmnopqrstuvwxyz234567'
 

@@ -76,6 +76,7 @@ export class Policy implements Rules {
     const onFailure = () => counts.add('policyFailures')
     const parts = { node, policy: this.#map, now, folder, onChange: () => this.#apply(), onFailure }
     this.lists = {
+      // An info-hash has 20 bytes.
       allow: new SharedList('allow', 20, parts),
       deny: new SharedList('deny', 20, parts),
       keys: new SharedList('keys', KEY_BYTES, { ...parts, onChange: () => this.#apply(false) })
@@ -85,6 +86,7 @@ export class Policy implements Rules {
     this.#restore()
     this.#takeSecret()
     const hasSaved = Object.keys(this.#map.stored).length > 0
+    // Without a quorum, the gateway continues with the policy that it has saved, if there is one.
     const onUnreachable = () => {
       this.#isRead ||= hasSaved
       this.#apply()

@@ -83,6 +83,8 @@ export class ShardFormat {
     let [a, b, end] = [0, 0, 0]
     while (a < shard.length && b < second.length) {
       const order = compare(shard, a, second, b, nameBytes)
+      // For equal names the whole entries are compared. The time follows the name, so the greater
+      // entry is the later one.
       const isFirst = order === 0 ? compare(shard, a, second, b, width) > 0 : order < 0
       end += isFirst
         ? shard.copy(merged, end, a, a + width)

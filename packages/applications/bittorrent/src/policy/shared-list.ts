@@ -174,6 +174,8 @@ export class SharedList {
         const key = this.#keyOf(edition.id, index)
         const read = await whileSlow(() => node.get(key))
         const before = this.#merged(edition.shards[index], valuesOf(read))
+        // A name that was never listed needs no removal. Any other change is stamped later than the
+        // entry that it replaces, so that it wins even if this clock is behind.
         const entries = names().flatMap((name) => {
           const found = format.find(before, name)
           if (found < 0 && until === 0) return []
@@ -286,6 +288,7 @@ export class SharedList {
   }
 
   #checked(shard: Buffer): Buffer {
+    // The 16 bytes leave room for the encoding of the value.
     if (shard.length < PLAIN_VALUE_BYTES - 16) return shard
     throw invalid(`the list "${this.#name}" is full; removed entries count until it is replaced`)
   }
@@ -345,6 +348,7 @@ export function watch(
 
 /**
  * The shard of a name. Names may differ only in their last bytes, so all bytes are hashed (FNV-1a).
+ * The highest six bits select one of the 64 shards.
  */
 function shardOf(name: Uint8Array): number {
   let hash = 0x811c9dc5

@@ -208,6 +208,8 @@ export class SwarmKeeper implements Swarms {
     void this.#writes.add(object, peer.name, { ...write, onPut: report })
     const displaced = this.#places.take(swarm, address)
     if (displaced === undefined) return
+    // The peer has taken the place of an older one of its address (places.ts). The removal of that
+    // one is deferred too.
     const removal = {
       ...GONE,
       retryUntil: write.retryUntil,
@@ -305,12 +307,16 @@ export class SwarmKeeper implements Swarms {
     const cached = this.#cache.peek(infoHash, want.family)
     if (this.#skipsGet(cached, infoHash, want.family)) {
       if (cached === undefined) return []
+      // The own copy is unchanged, so the view counts as read just now.
       cached.root.viewedAt = this.#now()
     }
+    // A lookup for the other IP version does not make a swarm count in the metrics, unless the
+    // swarm has been used for its own sake before (`Swarm.isIncidental`).
     const isIncidental =
       this.isChosen && want.family !== familyOf(requester.ip) && cached?.isIncidental !== false
     const swarm = this.#swarm(infoHash, want.family, isIncidental)
     if (this.isPerClient) return this.#askFor(swarm, requester, want)
+    // The client waits if the view is stale, or if it may lack a peer that has just joined here.
     const age = this.#now() - swarm.root.viewedAt
     const mustWait = age > VIEW_STALE_MS || swarm.hasNewcomer || swarm.catchingUp !== undefined
     if (mustWait)

@@ -76,9 +76,11 @@ export function recordOf(
   const at = compact.length
   const record = Buffer.alloc(at - 2 + FIXED_BYTES)
   record.set(compact)
+  // Adding 65,535 subtracts one unit, modulo 16 bits.
   record.writeUInt16BE((Math.floor(now / UNIT_MS) + 65_535) % 65_536, at)
   record[at + 2] = (seed ? SEED : 0) | (place === undefined ? 0 : HAS_COORDINATES)
   if (place === undefined) return record
+  // The height is in milliseconds, and the coordinates are in quarters of a millisecond.
   record[at + 3] = Math.max(0, Math.min(255, Math.round((rttMs ?? 0) - place.height)))
   for (const [axis, ms] of place.vector.entries())
     record.writeInt16BE(Math.max(-32_768, Math.min(32_767, Math.round(ms * 4))), at + 4 + axis * 2)
@@ -126,6 +128,7 @@ export function readView(value: Value | undefined, family: Family): View | undef
   } = value as Readonly<Record<string, Value>>
   if (!isPeers(seeds, family) || !isPeers(leechers, family) || !isCount(completed)) return undefined
   if (!isCount(branches) || branches > MAX_BRANCHES || branches === 1) return undefined
+  // An object that reports no counts is taken to have only the peers that it has returned.
   const [allSeeds, allLeechers] = Array.isArray(counts)
     ? counts
     : [seeds, leechers].map(({ length }) => length / COMPACT_BYTES[family])

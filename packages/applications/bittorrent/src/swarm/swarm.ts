@@ -97,6 +97,8 @@ export class Swarm {
     let size = this.counts.seeds + this.counts.leechers
     if (this.#recent.size === 0) return size
     const viewed = new Set([...this.#seeds, ...this.#leechers].map(({ name }) => name))
+    // A peer adds 1 if it has joined and the view lacks it, and -1 if it has left and the view has
+    // it.
     for (const [name, { gone }] of this.#recent) size += Number(!gone) - Number(viewed.has(name))
     return size
   }
@@ -137,6 +139,7 @@ export class Swarm {
         { length: count },
         (_, at) => new SwarmObject(`${object.key}/${at}`, this, object.level + 1)
       )
+    // The views now show what was announced before this read began.
     for (const [name, { at }] of this.#recent) if (at < askedAt) this.#recent.delete(name)
     const views = [...this.objects()].map((each) => each.view)
     this.#seeds = interleave(views.map(({ seeds }) => seeds))
@@ -170,6 +173,8 @@ export class Swarm {
   pick(requester: Endpoint, { max, seedsFirst, isSample }: PeerQuery): SwarmPeer[] {
     const picked: SwarmPeer[] = []
     const scope = scopeOf(requester.ip)
+    // A client is offered neither itself nor a peer that it cannot reach, such as a private address
+    // for a public client (`SCOPES` in @halley/mainline).
     const isUseful = ({ ip, port, compact }: KnownPeer) =>
       (port !== requester.port || ip !== requester.ip) && scopeAt(compact, 0, this.family) >= scope
     // A recent announcement overrides what the objects said of that peer.
@@ -195,6 +200,8 @@ export class Swarm {
     const near = Math.ceil(max * NEAR_SHARE)
     // A client that does not say what it needs gets both seeds and leechers.
     const isMixed = seedsFirst === undefined
+    // The near peers are at the start of each list. `inFirst` and `inSecond` count how far each was
+    // read, so that `takeRandom` continues from there.
     let inFirst = 0
     for (; inFirst < first.length && picked.length < near; inFirst++) {
       take(first[inFirst]!, near)

@@ -26,7 +26,8 @@ export function upgrading(
     }
     const why = await node.deploy(key, { code, update: true }).then(
       () => undefined,
-      // The put that follows fails too if the swarm is new, and the keeper then creates it.
+      // NOT_FOUND means that the swarm is new, which is no failure to report. The request that
+      // follows finds no object either, and the keeper creates one at its next put.
       (error: Error) => (hasCode(error, 'NOT_FOUND') ? undefined : error.message)
     )
     if (why !== undefined) report(`${key}: ${why}`)

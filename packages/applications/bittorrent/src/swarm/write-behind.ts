@@ -58,6 +58,7 @@ export class WriteBehind implements Swarms {
   async announce(infoHash: Uint8Array, peer: Endpoint, what: Announcement): Promise<void> {
     const { keeper, table, now } = this.#parts
     this.#isDeferring &&= keeper.hasDeferred
+    // While deferring, all announcements are deferred, unless the table has no room for them.
     const prefersPut = !this.#isDeferring || table.isFull
     const putsAtOnce = prefersPut && this.#budget.take(now())
     if (!putsAtOnce) return this.#defer(infoHash, peer, what)

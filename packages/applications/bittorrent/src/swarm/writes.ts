@@ -118,6 +118,8 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
     const last = batches.at(-1)
     const isOpen = last !== undefined && last.peers.size < BATCH_PEERS
     if (!isOpen && !isDeferred && this.#isLate(batches[0])) throw OVERLOADED
+    // A write replaces the same peer's earlier one in the open batch. It inherits from that whether
+    // the peer is a seed, and whether it has completed its download.
     const before = isOpen ? last.peers.get(name) : undefined
     if (before === undefined) {
       if (this.#pending >= MAX_PENDING) throw busy()
@@ -127,6 +129,8 @@ export class Writes<To extends { readonly outbox: Outbox; readonly level: number
     if (!isOpen) batches.push(batch)
     if (before?.record && write.record) inheritSeed(write.record, before.record)
     batch.peers.set(name, before?.hasCompleted ? { ...write, hasCompleted: true } : write)
+    // A deferred write defers its object only if no batch was waiting. Otherwise it travels with
+    // the batches that are there.
     if (!isDeferred) {
       batch.awaitedSince ??= this.#load.now()
       this.#deferred.delete(to)

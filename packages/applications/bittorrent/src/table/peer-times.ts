@@ -9,7 +9,8 @@ import { PEER } from './peers.ts'
 
 /**
  * Offsets in a record. Its key is the kind and address of a peer, and the gateway that has
- * measured.
+ * measured. `at` (6 bytes) and `expiry` (4) are copied from the peer's record (`PEER` in peers.ts),
+ * and `ms` is the round-trip time.
  */
 const TIME = { gateway: 19, at: 23, ms: 29, expiry: 33 } as const
 

@@ -21,7 +21,8 @@
 //   counts   25 SEEDS · 26 LEECHERS · 27 PUBLIC · 28 COMPLETED
 //
 // A list has one peer of each address or IPv6 /64: the one that announced itself last. The others
-// are in the lists of spares, which come last in an answer (../address-limit.ts).
+// are in the lists of spares, which come last in an answer. So "spare" means more peers here than
+// in ../address-limit.ts, where an address has four places.
 //
 // A list is circular and doubly linked, through PREVIOUS and NEXT in the rows of its peers. Its
 // head is the peer to offer next:
@@ -251,6 +252,7 @@ export class Peers extends Table {
    */
   protected override tally(row: number, sign: 1 | -1): void {
     const { bytes } = this
+    // A tombstone is in no list, and neither is a kind of peer that this code does not know.
     const flags = bytes[row + PEER.flags]!
     const kind = bytes[row + PEER.kind]!
     if (flags & FLAGS.GONE || kind > KINDS.browser) return
@@ -272,8 +274,10 @@ export class Peers extends Table {
     const key = this.#placeKey
     key.writeInt32LE(list)
     copy(this.bytes, row + PEER.address, key, PLACE.address, 8)
-    // An IPv4 address is followed by its port.
+    // The 8 bytes are the /64 of an IPv6 address. An IPv4 address has only 4, so the port that
+    // follows it is zeroed.
     if (this.bytes[row + PEER.kind] === KINDS[4]) key.writeInt32LE(0, PLACE.address + 4)
+    // `listed` is the peer that the address has in `list`, or 0. If it leaves, no spare moves up.
     let place = places.find(key)
     const listed = places.words[(place + PLACE.peer) >> 2]!
     if (sign === -1) {

@@ -29,6 +29,8 @@ export function creditSeeding(sessions: Sessions, report: Report, now: number): 
   // A client's session is reused here: `to[0]` is the time of its last report, and `at` has flags.
   const lastMs = last?.to[0] ?? 0
   const flags = last?.at ?? 0
+  // Of two records, the table keeps the one with the greater bytes (../ledger/table.ts). So the
+  // time has to grow with each report, even if another gateway's clock is ahead.
   const nowMs = Math.max(now, lastMs + 1)
   const wasSeed = (flags & SEEDS) !== 0
   const isSeed = seed ?? (event === 'completed' || wasSeed)

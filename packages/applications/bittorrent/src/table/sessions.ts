@@ -258,6 +258,7 @@ export function writeTotals([first, second]: Totals, target: Buffer, at: number)
 }
 
 function negated(totals: Totals): Totals {
+  // `0 - x` gives 0 where `-x` would give -0, which has other bytes.
   return each((index) => 0 - totals[index])
 }
 

@@ -349,7 +349,10 @@ export class SwarmTable implements Swarms, TrackerSwarms {
     return rows
   }
 
-  /** The row of a peer, or 0, which has only zeros. Leaves the peer's key in the draft. */
+  /**
+   * The row of a peer, or 0, which has only zeros. Leaves the peer's key in the draft: the
+   * info-hash, the kind, and the address padded with zeros, or for a browser a hash of its peer id.
+   */
   #find(infoHash: Uint8Array, member: Member): number {
     const { draft } = this.#peers
     copy(infoHash, 0, draft, 0, HASH_BYTES)
@@ -378,11 +381,13 @@ export class SwarmTable implements Swarms, TrackerSwarms {
       (event === 'completed' ? FLAGS.COMPLETED : 0) |
       (isPublic ? FLAGS.PUBLIC : 0) |
       (peerId === undefined ? 0 : FLAGS.HAS_ID)
+    // An announcement without a peer id keeps the stored one.
     copy(peerId ?? bytes, peerId === undefined ? row + PEER.id : 0, draft, PEER.id, HASH_BYTES)
     draft.writeUInt32BE(this.#ledger.seconds + Math.ceil(lifetimeMs / 1_000), PEER.expiry)
     this.#write(row)
     if (what.rttMs !== undefined) this.#times.record(draft, what.rttMs)
     if (what.key !== undefined) this.#recordKey(what.key)
+    // The flag COMPLETED has changed: the peer has completed its download, or has begun it again.
     if ((before ^ draft[PEER.flags]!) & FLAGS.COMPLETED) this.#recordDownload(infoHash, what)
   }
 

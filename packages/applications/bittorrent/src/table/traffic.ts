@@ -186,6 +186,8 @@ export class Traffic {
     // The whole session is over: it has long been silent, or was stopped and now starts again.
     const hasEnded = last.age > OVERTAKEN_SECONDS || (isStart && last.at === STOPPED)
     const isRestart = hasRestartedHere || (hasEnded && isBelow(last))
+    // After a restart, `from` is the reported totals, so this report is credited nothing. Otherwise
+    // `to` never falls, so a report that was overtaken is credited nothing either.
     const start = last.start + (isRestart ? 1 : 0)
     const beganAt = isRestart || last.at === STOPPED ? seconds : last.at
     const at = event === 'stopped' ? STOPPED : beganAt
@@ -193,6 +195,8 @@ export class Traffic {
     const to = each((index) => Math.max(from[index], reported[index]))
     this.#sessions.write(channel, { start, from: reported, to: reported, at })
     const session = { start, from, to, at }
+    // `isJoined`: both info-hashes count in the joint session, so there is no twin to look for. A
+    // twin is stored with `from: to`, which credits nothing.
     const isJoined =
       jointName !== undefined && (joint !== undefined || report.isLibtorrent === true)
     if (!isJoined && this.#isTwin(report, session)) {

@@ -48,6 +48,7 @@ export class ConnectionIds {
     if (age > CONNECTION_MS) return undefined
     for (const secret of this.#secrets()) {
       const digest = digestOf(secret, units, from)
+      // The comparison takes the same time wherever the bytes differ.
       let difference = 0
       for (let at = TIME_BYTES; at < CONNECTION_ID_BYTES; at++)
         difference |= id[at]! ^ digest.charCodeAt(at - TIME_BYTES)

@@ -426,6 +426,7 @@ export function isTransient(error: unknown): boolean {
 
 /** Undefined for a counter that is missing, has overflowed or is negative. */
 function plausible(bytes = Number.NaN): number | undefined {
+  // `Math.abs` turns -0 into 0.
   return bytes >= 0 && bytes <= MAX_REPORTED_BYTES ? Math.abs(Math.floor(bytes)) : undefined
 }
 

@@ -69,7 +69,8 @@ export class FullScrape {
     }
     const parts = [Buffer.from('d5:filesd')]
     for (const group of groups) {
-      // A swarm that ended and began again meanwhile may have been visited twice.
+      // A swarm that ended and began again meanwhile may have been visited twice. An entry begins
+      // with `20:` and the info-hash.
       const distinct = group
         .sort()
         .filter((entry, at) => !group[at - 1]?.startsWith(entry.slice(0, 3 + HASH_BYTES)))

@@ -86,6 +86,7 @@ export class Archive {
         throw ++misses < LOOKUPS ? new HalleyError('NO_REPLICA', message) : new Error(message)
       })
     }
+    // Up to CONCURRENCY pieces are read ahead of the client, and are passed on in order.
     const ahead = { concurrency: CONCURRENCY, highWaterMark: 0 }
     const body = Readable.from(piecesOf(start, end)).map((at) => readPiece(at), ahead)
     await once(body, 'readable')
@@ -179,6 +180,7 @@ function keyOf(id: string, at: number, other: number): string {
   return `archive/piece/${id}/${at}${other === 0 ? '' : `/${other}`}`
 }
 
+/** Regroups chunks of any size into pieces of PIECE bytes. The last one may be shorter. */
 async function* inPieces(
   chunks: AsyncIterable<Uint8Array>
 ): AsyncGenerator<Uint8Array, void, void> {
@@ -187,6 +189,7 @@ async function* inPieces(
     parts.push(chunk)
     for (length += chunk.length; length >= PIECE; length -= PIECE) {
       yield Buffer.concat(parts, PIECE)
+      // `concat` has cut the piece at PIECE bytes. The rest is the end of the last chunk.
       parts = [chunk.subarray(chunk.length - (length - PIECE))]
     }
   }

@@ -84,8 +84,8 @@ export class Rest {
       return void response.end(await readFile(new URL('./index.html', import.meta.url)))
     }
     const [, hash] = FILE.exec(path) ?? []
-    // The list of users grants rights by prefix. A plain file is named by its hash, so it needs a
-    // grant without a prefix.
+    // The list of users grants rights by prefix. A plain file (PUT stores one) is named by its
+    // hash, so it needs a grant without a prefix.
     const guarded = method === 'PUT' || hash !== undefined ? '' : decode(path.slice(1))
     this.#access.check(headers, isRead ? 'read' : 'write', guarded)
     const authorization = this.#access.ownerOf(headers)
@@ -174,6 +174,7 @@ export class Rest {
       }
       sent = written.hash
     }
+    // The file exists. Its hash is its name, except for `config`, which has to be read.
     if (sent !== (hash ?? (await this.#hashOfStored(await repository.find(file)))))
       throw new HttpError(403, 'the file is there already, with other bytes')
   }

@@ -15,7 +15,8 @@ interface Shelf {
   /** Keys of the shelves before it. */
   readonly shelves: readonly string[]
   /**
-   * The scheduled messages, only in the topic's own object. `drawn` is the random suffix of the id.
+   * The scheduled messages, only in the topic's own object. An id is the time `at` as 8 digits of
+   * base 36, followed by the random suffix `drawn`.
    */
   readonly later?: readonly { readonly at: number; readonly drawn: string; readonly name: string }[]
 }

@@ -38,6 +38,8 @@ export class Datagrams {
   to(program: Address, signal: AbortSignal): (packet: Packet) => void {
     const listener = randomUUID()
     const dispose = (link: Link) => link.close()
+    // The link to each caller's port, by the id of its offer. Each offer renews it, so it is closed
+    // some time after the port has closed.
     const links = new LRUCache<string, Link>({
       max: CALLERS,
       ttl: 10 * ALIVE_MS,
@@ -84,6 +86,9 @@ export class Datagrams {
         give(body.subarray(ID_BYTES), from, body.toString('hex', 0, ID_BYTES), offer.id)
       const link = links.get(offer.id) ?? new Link(this.#links, receive, offer.key)
       links.set(offer.id, link)
+      // This end has one other end, the caller. It uses the caller's relay until there is a direct
+      // path. While there is no path at all, it also sends its own addresses, for the caller to
+      // greet.
       link.register(link.needsRelay(1) ? offer.relay : undefined)
       link.greet(offer)
       if (link.reached === 0 && from !== undefined)

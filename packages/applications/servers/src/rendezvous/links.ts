@@ -5,9 +5,9 @@
 // (relays.ts), and greet each other there. A path lasts while the offers continue.
 //
 // A frame has the receiver's id, the sender's id and a counter, 6 bytes each. Its kind and body
-// follow, encrypted with AES-GCM. The caller's end of a link, or the relay's, creates the key and
-// puts it into its offer. An end that accepts the offer uses the same key, so one key serves both
-// directions.
+// follow, encrypted with AES-GCM, whose nonce is the sender's id and the counter. The caller's end
+// of a link, or the relay's, creates the key and puts it into its offer. An end that accepts the
+// offer uses the same key, so one key serves both directions.
 //
 // A datagram that would not fit the narrowest path travels in parts, because many paths drop IP
 // fragments. Its parts have consecutive counters, and begin with their index and their number.
@@ -42,7 +42,7 @@ const ADDRESSES = 4
 const [ID, HEAD, TAG] = [6, 18, 16]
 /**
  * The kinds of frame. The first three are the greetings of a handshake, after which each end knows
- * that the other one hears it.
+ * that the other one hears it: HELLO is answered with WELCOME, and WELCOME with THANKS.
  */
 const [HELLO, WELCOME, THANKS, DATA, PART] = [0, 1, 2, 3, 4]
 /**
@@ -55,6 +55,7 @@ const TAKES_PARTS = Uint8Array.of(1)
 const FRAME_BYTES = 1_232
 /** The longest body of a frame, after its kind. */
 const BODY_BYTES = FRAME_BYTES - HEAD - TAG - 1
+/** A part begins with two bytes: its index, and the number of parts. */
 const PART_BYTES = BODY_BYTES - 2
 const MAX_PARTS = Math.ceil((ID_BYTES + LARGEST) / PART_BYTES)
 
@@ -222,6 +223,7 @@ export class Link {
   #takePart(sender: string, count: number, body: Buffer): void {
     const [index = 0, parts = 0] = body
     if (index >= parts || parts > MAX_PARTS || body.length > BODY_BYTES) return
+    // The counter of its first part identifies a datagram.
     const name = `${this.#id} ${sender} ${count - index}`
     const arrived = incomplete.get(name) ?? new Map<number, Buffer>()
     incomplete.set(name, arrived.set(index, body.subarray(2)))
@@ -253,6 +255,7 @@ export class Link {
     // A replayed greeting must not redirect a path to another address.
     if (count <= (this.#paths.get(id)?.count ?? 0)) return
     const { address, port } = from
+    // A HELLO does not show that the other end hears this one, so only the two answers open a path.
     if (text[0] !== HELLO)
       this.#paths.set(id, { address, port, until: performance.now() + ALIVE_MS, count })
     if (text[0] !== THANKS)

@@ -105,6 +105,7 @@ export class Ports {
     // was removed since the port opened.
     const round = async () => {
       lacking = link.needsRelay(listeners) ? lacking + 1 : 0
+      // Once a relay has answered, the link keeps it. Until then, each round tries the next one.
       link.register(
         lacking > DIRECT_ROUNDS ? (link.offer().relay ?? (await this.#relays.next())) : undefined
       )

@@ -117,7 +117,9 @@ export class Triggers {
   ): Promise<AsyncGenerator<Packet, void, void>> {
     const owner = keyOf(name, password)
     const listen = randomBytes(12).toString('base64url')
-    /** Fetches pending packets, or waits for some. */
+    /**
+     * Fetches pending packets, or waits for some. If the name has no object, it creates one first.
+     */
     const poll = async (more: { since?: number }, wait?: number): Promise<Polled> => {
       const { found, value } = await this.#ask(name, owner, listen, more, wait)
       if (found) return value ?? []
@@ -165,6 +167,10 @@ export class Triggers {
     }
   }
 
+  /**
+   * Yields the packets of one long poll after another. NO_REPLY is a poll that has ended without
+   * any.
+   */
   async *#packets(first: Polled, poll: () => Promise<Polled>, signal: AbortSignal) {
     for (let packets = first; packets !== 'removed' && !signal.aborted;) {
       yield* packets

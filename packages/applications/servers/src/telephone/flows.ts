@@ -2,6 +2,9 @@
 // (RFC 5626) leads on to a phone that can be reached only over the connection that it opened, as
 // behind a NAT. A passage just keeps the proxy in a call whose phones use different protocols. Both
 // are signed, so that strangers cannot use the proxy as a relay.
+//
+//   flow      sip:PHONE.SIGNATURE@PROXY;lr    PHONE is its protocol, address and port, in hex
+//   passage   sip:SIGNATURE@PROXY;lr          the signature is that of the Call-ID
 import { isIP } from 'node:net'
 import { type Message, type Protocol, portOf, readUri, type Uri, uriOf } from './message.ts'
 import { nameOf, type Party, partyOf, type Sockets } from './sockets.ts'

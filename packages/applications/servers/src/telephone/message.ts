@@ -4,6 +4,7 @@
 export const LARGEST = 65_535
 const MAX_HEADERS = 200
 
+/** The compact forms of header names (section 7.3.3). */
 const SHORT: Record<string, string> = {
   c: 'content-type',
   f: 'from',

@@ -25,7 +25,8 @@ const WAITING = 5_000
 const RETRY_WITHIN = 60
 /**
  * Headers that are removed from every message that is forwarded. Phones show them as an identity
- * that the proxy vouches for (RFC 3325), and the sender could have forged them.
+ * that the proxy vouches for (RFC 3325), and the sender could have forged them. `Message.set`
+ * without values removes a header.
  */
 const IDENTITIES = ['P-Asserted-Identity', 'P-Preferred-Identity', 'Remote-Party-ID']
 
@@ -90,8 +91,11 @@ export class Telephone {
     const needed = [...request.all('Proxy-Require'), ...(isRegister ? request.all('Require') : [])]
     if (needed.length > 0)
       throw new SipError(420, 'Bad Extension', ['Unsupported', needed.join(', ')])
+    // 70 is the initial value that RFC 3261 recommends, and 255 the largest.
     const hops = request.get('Max-Forwards') || '70'
     if (!/^\d+$/.test(hops) || Number(hops) > 255) throw new SipError(400, 'Bad Max-Forwards')
+    // An OPTIONS without a user asks this proxy itself, unless it is on its way through within a
+    // call.
     const isRouted = request.all('Route').length > 0 && request.isInCall
     if (request.method === 'OPTIONS' && uri.user === '' && !isRouted)
       return this.#respond(asked, 200, 'OK')
@@ -144,6 +148,9 @@ export class Telephone {
     const ring = (target: Target): Promise<void> => {
       const { promise, resolve } = Promise.withResolvers<void>()
       const answered = (response: Message) => {
+        // Below 200 a response is provisional, such as 180 Ringing; 100 Trying concerns only one
+        // hop. 2xx accepts the request. From 300 on it refuses, and from 600 on for all the user's
+        // phones.
         const status = response.status!
         for (const name of IDENTITIES) response.set(name)
         if (status < 200) return void (status > 100 && !isOver && respond(response))
@@ -196,7 +203,9 @@ export class Telephone {
       message.set('Route', ...later, `<${uri}>`).uri = uriOf(next)
     if (request.isInCall) return message
     // The rest of the call passes through this node only if a phone cannot be reached otherwise, or
-    // lacks the other one's protocol.
+    // lacks the other one's protocol. `sides` has the sender and the receiver, each with whether it
+    // needs a flow. The sender can need one only if it is the phone itself, whose Via is the only
+    // one.
     const isNeighbour = request.all('Via').length === 1
     const sides = [
       [from, isNeighbour && needsFlow(uriOf(request.get('Contact')), asked)],
@@ -241,7 +250,8 @@ function bestOf(refusals: readonly Message[]): Message {
 
 /**
  * A lower rank is preferred. An error that the caller can fix comes before the others of its class,
- * and a phone that was not reached comes last.
+ * and a phone that was not reached (408, 480) comes last. A refusal for all phones (6xx) comes
+ * first.
  */
 function rankOf(status: number): number {
   if (status >= 600) return 0

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { type Header, type Message, parametersOf, portOf, sentBy } from './message.ts'
 import { type Binding, type Party, Sockets } from './sockets.ts'
 
+/** The first and the longest pause between retransmissions (T1 and T2 in the RFC). */
 const RESEND_MS = 500
 const MAX_RESEND_MS = 4_000
 /** The transaction timeout. A finished transaction is also forgotten after this time. */
@@ -82,6 +83,10 @@ export class Transactions {
     return request.answer(status, reason, this.#tag)
   }
 
+  /**
+   * Passes a new request to `#handle`. This layer itself deals with a retransmission, the ACK of a
+   * refusal, and a CANCEL. A transaction is identified by its method, its call and its first Via.
+   */
   #receive(request: Message, from: Party): void {
     const [via = '', ...others] = request.all('Via')
     const call = [request.get('Call-ID'), Number.parseInt(request.get('CSeq'), 10)].join('\n')
@@ -108,6 +113,7 @@ export class Transactions {
     // connection is open. Otherwise it goes to the Via's port.
     const back = () =>
       (from.protocol === 'UDP' ? isSymmetric : this.sockets.isOpen(from)) ? from : listening
+    // The Via gets the address from which the request really came, in place of any that it claims.
     const seen = `;received=${from.address}${isSymmetric ? `;rport=${from.port}` : ''}`
     request.set(
       'Via',
@@ -124,6 +130,7 @@ export class Transactions {
         this.#send(response, back())
         if (!isFirstFinal) return
         forget(this.#serverTransactions, key(request.method))
+        // The refusal of an INVITE is repeated over UDP until its ACK comes.
         if (request.method !== 'INVITE' || response.status! < 300) return
         this.#serverTransactions.set(refusedKey, asked)
         forget(this.#serverTransactions, refusedKey)
@@ -157,6 +164,7 @@ export class Transactions {
     answered: (response: Message) => void,
     byTcp?: () => Message
   ): Cancel {
+    // Every branch begins with this fixed text (section 8.1.1.7).
     const branch = `z9hG4bK.${mark}.${randomBytes(8).toString('hex')}`
     const viaOf = ({ protocol }: Party) =>
       `SIP/2.0/${protocol} ${this.sockets.self};branch=${branch};rport`
@@ -167,6 +175,8 @@ export class Transactions {
     }
     const isInvite = request.method === 'INVITE'
     const key = `${request.method} ${branch}`
+    // `asking` until a response comes, `ringing` after a provisional one (below 200), and `over`
+    // after the final one.
     let phase: 'asking' | 'ringing' | 'over' = 'asking'
     let isCancelled = false
     let reasons: readonly string[] = []
@@ -217,6 +227,7 @@ export class Transactions {
     this.#sent.set(key, (response) => {
       const status = response.status!
       const wasOver = phase === 'over'
+      // The proxy itself acknowledges the refusal of an INVITE, also each retransmission of it.
       if (isInvite && status >= 300)
         this.#send(latest.request.follow('ACK', response.get('To')), latest.to)
       received(response)

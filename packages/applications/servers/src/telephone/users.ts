@@ -89,6 +89,8 @@ export class Users {
     const user = await this.#readFor(isRegister ? 'write' : 'read', name)
     if (!user?.digest) return user
     const proofs = request.all(isRegister ? 'Authorization' : 'Proxy-Authorization').map(fieldsOf)
+    // Digest authentication (RFC 2617): the phone has hashed its password's hash with our nonce and
+    // the request. `nc` counts its uses of the nonce, and `cnonce` is a nonce of its own.
     const correct = proofs.filter(
       ({ realm, username = '', nonce, uri, qop, nc, cnonce, response = '' }) => {
         // Phones that follow RFC 2543 send no qop.

@@ -1,5 +1,5 @@
 // The error responses of the application `topics`. They use the error codes of ntfy, whose API it
-// implements.
+// implements. Such a code is the HTTP status followed by two digits.
 import { HttpError } from '../common/http.ts'
 
 export class NtfyError extends HttpError {

@@ -262,6 +262,8 @@ export class Ntfy {
     const hasUrl = parameters.get(...ATTACH) !== ''
     const name = hasUrl ? '' : parameters.get(...FILENAME)
     const chunks = bodyOf(request, hasUrl || parameters.isPush ? LARGEST : LARGEST_FILE)
+    // Only as much is read as shows whether the body fits into a message. The rest stays in
+    // `chunks`.
     const start: Buffer[] = []
     let size = 0
     while (size <= LARGEST) {

@@ -90,6 +90,7 @@ export class Topics {
         const last = entries.at(-1)?.id
         hasMore = last !== undefined && last < end
         yield { entries, position: after, hasMore }
+        // A first batch that is empty continues from the topic's end, and not from `after`, because
         // `since` may be a time that has not come yet.
         after = last ?? position ?? end
         position = after
@@ -111,7 +112,7 @@ export function timeOf(id: string): number {
 
 /**
  * An id for a reader that has all messages up to this time. An id is the time as 8 digits of base
- * 36, and a random suffix.
+ * 36, and a random suffix. `zzzzzzzz` sorts after every such suffix.
  */
 export function idAt(time: number): string {
   const bounded = Math.min(Math.max(time, 0), 36 ** 8 - 1)

@@ -47,6 +47,7 @@ export class Directory {
     }))
     const level = levels.find((limit) => known.some(({ ms }) => ms <= limit)) ?? 0
     const near = known.filter(({ ms }) => ms <= level).map(({ address }) => address)
+    // A shuffle (Fisher-Yates), so that the near proxies share the clients.
     for (let at = near.length - 1; at > 0; at--) {
       const other = Math.floor(Math.random() * (at + 1))
       ;[near[at], near[other]] = [near[other]!, near[at]!]

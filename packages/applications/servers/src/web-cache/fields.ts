@@ -62,7 +62,8 @@ export function directives(list = ''): Map<string, string> {
   for (const member of list.match(/(?:[^,"]|"(?:[^"\\]|\\.?)*(?:"|$))+/g) ?? []) {
     const [name = '', ...argument] = member.trim().split('=')
     const key = name.trimEnd().toLowerCase()
-    // "max-age =5" is malformed, but "private =x" still forbids.
+    // A space before `=` voids the argument, but keeps the name: "max-age =5" is malformed, but
+    // "private =x" still forbids.
     if (!found.has(key))
       found.set(key, name.length === key.length ? argument.join('=').replace(/^"(.*)"$/, '$1') : '')
   }

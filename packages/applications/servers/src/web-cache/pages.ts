@@ -147,6 +147,7 @@ export class Pages {
     this.#writes++
     await this.#tried(10 * FETCH_MS, async () => {
       await this.#shelves.write(this.#site + path, copy)
+      // A change may have come during the write, and its removal before the page was there.
       if (this.#hasChanged(path, since)) await this.#shelves.remove(this.#site + path)
     })
     this.#writes--
@@ -154,8 +155,9 @@ export class Pages {
 
   /**
    * Takes the lease on fetching a page, and returns the function that releases it. If another proxy
-   * holds the lease, this waits until it is released, and returns undefined. The lease is an
-   * ordered object, because an always-writable one could have two holders.
+   * holds the lease, this waits until it is released, and returns undefined, as it does if the
+   * network fails. The lease is an ordered object, because an always-writable one could have two
+   * holders.
    */
   async lease(path: string): Promise<(() => Promise<unknown>) | undefined> {
     const { ordered } = this.#node
@@ -187,6 +189,7 @@ export class Pages {
     try {
       await inTime(this.#purgeMs, async () => {
         await update(this.#node, `web-cache/purges/${this.#site}`, purgesCode!, { path })
+        // The purge counts as done once this proxy's own watch has reported it.
         while (isAwaited && !isSeen(this.#purges))
           await delay(5, undefined, { signal: this.#stopping })
       })
@@ -249,7 +252,8 @@ export class Pages {
       const value = listOf(state)
       if (value === undefined || value.count === seen) continue
       const { count, recent } = value
-      // If the list no longer has all changes since the last state, any page may have changed.
+      // `recent` has the latest of the `count` changes, and its last `count - seen` are new. If it
+      // no longer has all of those, any page may have changed.
       if (count > seen && count - seen <= recent.length)
         for (const page of recent.slice(seen - count)) this.#noteChange(page)
       else {

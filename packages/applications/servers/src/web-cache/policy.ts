@@ -63,6 +63,8 @@ export class Policy {
     // A malformed lifetime counts as expired.
     if (seconds !== undefined) this.#explicitMs = duration(seconds) ?? 0
     else if (expires !== undefined) this.#explicitMs = (dateOf(expires) ?? date) - date
+    // Without an explicit lifetime, a page is fresh for a tenth of the time since it was modified.
+    // Where that guess is not allowed, `modified` is `date`, which makes it 0.
     const modified =
       HEURISTIC.has(status) || control.has('public') ? dateOf(field(fields, 'last-modified')) : date
     const lifetimeMs = this.#explicitMs ?? Math.min((date - (modified ?? date)) / 10, HEURISTIC_MS)
@@ -128,6 +130,7 @@ export class Policy {
       const isTooOld =
         this.ageMs(now) >= (duration(asked.get('max-age')) ?? Number.POSITIVE_INFINITY)
       const freshMs = duration(asked.get('min-fresh')) ?? Number.NEGATIVE_INFINITY
+      // `staleMs` is negative while the page is fresh, so `-staleMs` is the freshness that is left.
       if (asked.has('no-cache') || isTooOld || -staleMs < freshMs) return 'revalidate'
     }
     if (staleMs < 0) return 'fresh'
@@ -142,6 +145,10 @@ export class Policy {
     return staleMs < 0 || this.#mayBeStale(staleMs, 'stale-if-error', STALE_IF_ERROR_MS)
   }
 
+  /**
+   * Whether the site allows a page that has been stale for this long. `defaultMs` applies if it
+   * lacks the directive, but not with `s-maxage`, which implies `proxy-revalidate` (RFC 9111).
+   */
   #mayBeStale(staleMs: number, directive: string, defaultMs: number): boolean {
     const control = this.#control
     if (['no-cache', 'must-revalidate', 'proxy-revalidate'].some((name) => control.has(name)))

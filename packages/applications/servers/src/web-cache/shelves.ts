@@ -146,6 +146,10 @@ export class Shelves {
     }))
   }
 
+  /**
+   * A slot on a shelf, which has `share` of the room in slots of `bytes`. The pieces of one body
+   * take consecutive slots, from the one that its hash selects.
+   */
   #slot(digest: string, offset: number, share: number, bytes: number): number {
     return (
       (Number.parseInt(digest.slice(0, 12), 16) + offset) %

@@ -113,6 +113,9 @@ export class WebCache {
       method === 'HEAD' ||
       (headers.range ?? headers['if-none-match'] ?? headers['if-modified-since']) !== undefined
     const fetch = (stale: Copy | undefined): Fetch => {
+      // With a copy that can be revalidated, the proxy asks with its own validators, and answers
+      // the client's conditions from the result. Without one, the request goes to the site as it
+      // is.
       const isVerbatim = hasConditions && !stale?.policy.validators().length
       return { path, request, stale, client, isVerbatim }
     }
@@ -134,8 +137,8 @@ export class WebCache {
   }
 
   /**
-   * Whether no other client's request can answer this one: the page is always revalidated, or this
-   * client insists on it.
+   * Whether no other client's request can answer this one: the page was lately uncacheable or is
+   * always revalidated, or this client has rejected a fresh copy with its `Cache-Control`.
    */
   #needsOwnRequest(path: string, known: Copy | undefined): boolean {
     if (known === undefined) return this.#uncacheable.has(withoutQuery(path))
@@ -257,7 +260,8 @@ export class WebCache {
 
   /**
    * Drops the copy of a page that has become uncacheable. A fresh copy stays, since the page may be
-   * uncacheable only for the client that forced the request.
+   * uncacheable only for the client that forced the request. A copy without a lifetime was never
+   * shared (`Pages.keep`), so only this proxy forgets it.
    */
   #drop(path: string, copy: Copy | undefined): void {
     if (copy?.policy.hasLifetime === false) this.#pages.forget(path)

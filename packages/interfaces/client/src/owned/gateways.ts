@@ -99,6 +99,7 @@ export function watchAt<Gateway>(
       // Only the caller's signal, or the end of the client, ends a watch without an error.
       states.end()
     } catch (error) {
+      // The watch survives as many broken gateways as it can spare.
       if (++ended <= gateways.length - needed) return take(gateway, error as Error)
       states.end({ error })
       done.abort()
@@ -129,6 +130,7 @@ function merged(
   const forgeries = errors.length - failures.length
   if (answers.length > 0 && answers.length + forgeries >= needed)
     return union(key, answers, forgeries)
+  // Some gateways have yet to answer, and enough are left to reach `needed`.
   if (shown.length < total && total - failures.length >= needed) return undefined
   const [failure = errors[0]] = failures
   if (!(failure instanceof HalleyError) || failures.length === 0) return failure

@@ -132,6 +132,7 @@ function gapsIn(key: string, entries: readonly SignedEntry[], seen: Seen, shown:
   ]
   const { writers, banned, validator = 0 } = rules.history ?? {}
   return lacking.flatMap(([slot, remembered]) => {
+    // A slot is `AUTHOR/NAME`, and all user ids are as long as the owner's.
     const author = slot === 'rules' ? owner : slot.slice(0, owner.length)
     const entry = { author, name: slot.slice(owner.length + 1), seq: Math.abs(remembered) }
     const standing = standingOf(key, rules, entry)

@@ -380,6 +380,7 @@ export class OwnedKeys {
     // The rules may deny the user's rights to entries up to some `seq`, their floor (rules.ts). The
     // first answer shows those rules, and the second attempt stays above the floor.
     let floor = 0
+    // Rules come with a fixed `seq` (see `Content`), so their first attempt is the last.
     for (let isLast = entry.seq !== undefined; ; isLast = true) {
       const seen = this.#history.of(key)
       const signed = await sign(user, key, {
@@ -407,6 +408,8 @@ export class OwnedKeys {
       // an earlier one, or none.
       const order = latest === undefined ? -1 : compareEntries(latest, signed)
       if (order === 0 || (order > 0 && isLast)) return signed.seq
+      // `refusal` is set if the node has answered SUPERSEDED. Without it, the entry has to be
+      // there.
       if (order < 0 && refusal === undefined)
         throw new HalleyError(
           'STEPPED_BACK',
@@ -552,6 +555,8 @@ function competes(entry: Place, other: Place): boolean {
 
 /** What was seen of the entries that compete with this one. */
 function rivalsIn(seen: Seen, entry: Place): Seen {
+  // The slot of a value is `AUTHOR/`, and all user ids have one length. So the length picks out the
+  // values of all writers.
   const valueSlotLength = entry.author.length + '/'.length
   const slots = isValue(entry)
     ? seen.keys().filter(({ length }) => length === valueSlotLength)
@@ -571,6 +576,8 @@ function nextSeq(entry: Place, seen: Seen): number {
         'SUPERSEDED',
         `${slot.slice(0, -1)} has used up the sequence numbers; the owner has to revoke that writer`
       )
+    // A negative `seq` is that of an entry which may have been removed (memory.ts). The new entry
+    // has to exceed it only in its own slot.
     next = Math.max(next, (slot === slotOf(entry) ? Math.abs(seq) : seq) + 1)
   }
   return next
@@ -605,6 +612,7 @@ async function resultOf<T, E>(
     entries.filter(({ name, kind }) => name !== '' && kind !== 'deleted').map(open<E>)
   )
   const named = opened.filter((entry) => entry !== undefined)
+  // The key's value is the latest one that can be opened, unless a deletion is later.
   let latest: OwnedEntry<T> | undefined
   for (const entry of entries
     .filter(({ name, kind }) => name === '' && kind !== 'rules')

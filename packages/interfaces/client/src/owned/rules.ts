@@ -108,6 +108,8 @@ export function nextRules(
   const [writers, authors] = [new Set(wanted.writers), new Set(entries.map(({ author }) => author))]
   const needsBan = (user: string): boolean => authors.has(user) && !applied.has(user)
   const rank = (user: string): number => (writers.has(user) ? 2 : Number(needsBan(user)))
+  // The most urgent bans come last. The loop below keeps the last `count` of them, and lowers
+  // `count` until the rules fit.
   const users = [...new Set(wanted.banned)].sort((a, b) => rank(a) - rank(b))
   // Each set of rules has to ban all these writers and one more user, or the series would not end.
   const least = users.filter((user) => writers.has(user)).length + 1

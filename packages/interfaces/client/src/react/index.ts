@@ -234,7 +234,11 @@ function pagesOf<Args extends unknown[], Item extends Identified>(
   return { client, key: `pages ${key}`, start }
 }
 
-/** A text that is the same for equal hooks. @throws HalleyError VALUE_INVALID */
+/**
+ * A text that is the same for equal hooks. Each argument is wrapped in a list, to tell undefined
+ * (`[]`) from null.
+ * @throws HalleyError VALUE_INVALID
+ */
 function keyOf(names: readonly string[], args: readonly unknown[]): string {
   return JSON.stringify([
     names,

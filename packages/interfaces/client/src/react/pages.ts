@@ -146,6 +146,7 @@ export class PagedList<Item extends Identified> {
       this.#parts.slice(at, at + count).some((part) => part.isProvisional) || undefined
     const watched = parts.map((part) => {
       const { after, until } = part
+      // A page without its `until` is read from `after`, and the first page without any cursor.
       const cursor = until === undefined ? after || undefined : `${after}.${until}`
       let hadValue = false
       const watch = this.#source(cursor, ({ value, error, isLoading, isProvisional }) => {
@@ -202,6 +203,7 @@ export class PagedList<Item extends Identified> {
     // Only a page that has become empty is joined. One that has always been empty may have reached
     // the scan limit of its filter.
     if (items.length > 0 || before.length === 0) return
+    // The empty page is joined with the page before it, or with the next one if it is the first.
     const from = Math.max(0, at - 1)
     const [first, second] = this.#parts.slice(from)
     if (first === undefined || second?.until === undefined) return
@@ -235,6 +237,8 @@ export class PagedList<Item extends Identified> {
   #publish(isConfirmed: (id: string, count: number) => boolean = () => false): void {
     const parts = this.#parts
     const errors = parts.flatMap(({ error }) => error ?? [])
+    // An error of the function itself, or a refused cursor, empties the list. During any other
+    // error, such as an outage, the items stay.
     const refusal = errors.find((error) => isThrown(error) || isRefusedCursor(error))
     const reported = refusal ? [] : parts.flatMap(({ items }) => items)
     this.#doubted = new Set()
@@ -250,6 +254,8 @@ export class PagedList<Item extends Identified> {
 
     const error = refusal ?? errors[0]
     const isWaiting = parts.at(-1)?.until === undefined
+    // The first restart is shown as loading, and not as an error. One that follows it shows the
+    // error.
     const isRestarting = this.#restart !== undefined && this.#restartMs === 0
     this.#show({
       items: this.#shown,

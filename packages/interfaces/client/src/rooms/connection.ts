@@ -178,6 +178,7 @@ export class RoomConnection implements RoomLink {
     if (this.#room.init.closed.aborted) return { type: 'left', reason: 'left' }
     // Another node may answer properly, and the application's function `jwt` may work again.
     const isRetryable = recoveryOf(error) === 'now' || code === 'JWT_UNAVAILABLE'
+    // If the gateway has given a `reason`, that decides, because a method can throw any code.
     const isLost = details.reason === undefined ? isRetryable : details.reason === 'lost'
     return { type: 'left', reason: isLost ? 'lost' : 'refused', error }
   }

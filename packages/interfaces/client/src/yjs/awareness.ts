@@ -69,6 +69,7 @@ function updateOf(presences: readonly AwarenessPresence[]): Uint8Array {
 /** Checks the form of a presence, because peers can send any value. */
 function isPresence(value: unknown): value is AwarenessPresence {
   const { client, clock, state } = Object(value)
+  // The 1 leaves room for `updateOf`, which raises the clock by one.
   const isCount = (number: number) => Number.isSafeInteger(number + 1) && number >= 0
   const areCounts = [client, clock].every((one) => typeof one === 'number' && isCount(one))
   return areCounts && typeof state === 'object' && isJson(state)

@@ -306,6 +306,9 @@ export class Log {
     this.#put(state.head, stored)
     state.structs += structs
     state.fresh++
+    // The first deletion since the last snapshot sets the timer for the next one (DELETIONS_MS).
+    // `deleted` counts values and not their bytes, so GROWTH alone would miss the deletion of a
+    // large value. A log that fits into one part has too little to free.
     if (deleted > 0 && state.deleted === 0 && state.bytes > PART_BYTES) {
       const { least, perStruct, perByte } = DELETIONS_MS
       const after = Math.ceil(least + perStruct * state.structs + perByte * state.bytes)
@@ -320,6 +323,8 @@ export class Log {
   #schedule(): void {
     const state = this.#state
     const { bytes, snapshotBytes, deleted = 0, fresh, start, rebuild } = state
+    // `hasChanged` needs more than a part of changes as well as GROWTH, or a small document would
+    // get a snapshot every few keystrokes.
     const hasBegun = (start ?? rebuild) !== undefined
     const hasChanged = bytes + deleted - snapshotBytes > PART_BYTES && this.#wantsSnapshot()
     if (state.isDue || !(hasBegun || hasChanged || fresh >= FRESH)) return
@@ -354,6 +359,8 @@ export class Log {
     const snapshot = Y.encodeStateAsUpdate(doc)
     if (hasCopies) checkContent(doc, snapshot)
     const stored = store(snapshot)
+    // A snapshot with copies is appended under a new key. Any other overwrites the last entry,
+    // whose parts are dropped first. Later ticks remove the entries before it (`start`).
     if (hasCopies) state.head = state.copied = keyAfter(state.head)
     else dropParts(entries().get(state.head) as Stored)
     const { head } = state
@@ -389,6 +396,7 @@ export class Log {
   /** Removes entries before the snapshot at `start`, as many as one event may. */
   #removeReplaced(start: string): void {
     let rows = 0
+    // Listing reads up to INLINE_BYTES for each entry, which limits how many one event may list.
     for (const { key, value } of entriesAfter('', Math.floor(EVENT_BYTES / INLINE_BYTES))) {
       if (key >= start) return void delete this.#state.start
       rows += rowsOf(value)
@@ -411,6 +419,7 @@ export class Log {
         runBytes += bytesOf(value)
         return runBytes > PART_BYTES
       })
+      // An entry that exceeds a part by itself is a run of one, and is only passed over.
       const run = end < 0 ? listed : listed.slice(0, Math.max(1, end))
       if (run.length > 1) this.#replace(run, merged(run.map(({ value }) => load(value))))
       state.compacted = (run.at(-1) as Row).key

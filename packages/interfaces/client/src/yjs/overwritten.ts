@@ -88,17 +88,20 @@ export function copyValues(
   const choices = isShort ? Math.floor((SHORT_IDS - free) / 256) : 0
   const bridger = choices >= 256 ? free + (now % choices) : Math.max(free, SHORT_IDS + now)
   const copier = bridger + 1
+  // The bridge and the copy of one key have the same clock, by which `displacedBy` pairs them.
   const bridges = [...copied].map(({ current }, clock) =>
     rootLike(current, Y.createID(bridger, clock), true)
   )
   const replacements = new Map<Struct, Struct[]>()
   const copies = [...copied].map(({ current, items }, clock) => {
     for (const item of items) replacements.set(item, [new Y.GC(item.id, item.length)])
-    // Yjs joins consecutive tombstones of one client into one item.
+    // Yjs joins consecutive tombstones of one client into one item. Only the last id of such an
+    // item is the current value, so the ids before it become garbage too.
     const earlier = current.length > 1 ? [new Y.GC(current.id, current.length - 1)] : []
     replacements.set(current, [...earlier, rootLike(current, current.lastId, true)])
     return rootLike(current, Y.createID(copier, clock), current.deleted)
   })
+  // The marks of `markDeletions` are dropped as well.
   for (const { current, items } of histories)
     if (current.parent === doc.share.get(MARKS))
       for (const item of items) replacements.set(item, [new Y.GC(item.id, item.length)])
@@ -137,6 +140,10 @@ export function shortenHistories(
   const replacements = new Map<Struct, Struct[]>()
   for (const { items } of histories) {
     for (const item of items) replacements.set(item, [new Y.GC(item.id, item.length)])
+    // All items are now marked as garbage. The loop takes that back for those that stay, and links
+    // each to the one that stayed before it (`origin`). `competes` says that the previous item
+    // needs this one as its child; it begins as true, so the root stays. The current item, which
+    // has no child, always stays.
     const path = pathOf(items)
     let origin: Y.ID | null = null
     let competes = true
@@ -186,12 +193,17 @@ function displacedBy(doc: Y.Doc, update: Uint8Array): Displaced[] {
   )
   const placeOf = ({ parent, parentSub }: Y.Item) => JSON.stringify([parent, parentSub])
   const places = new Map(roots.map((root) => [`${root.id.client} ${root.id.clock}`, placeOf(root)]))
+  // A copy is recognized by its bridge: a root of the same key, with the same clock, whose client
+  // id is one lower. `fresh` are the copies that the page does not have yet.
   const hasBridge = (root: Y.Item) =>
     places.get(`${root.id.client - 1} ${root.id.clock}`) === placeOf(root)
   const fresh = roots.filter(
     (root) => root.id.client > FIRST_COPIER && hasBridge(root) && !has(doc, root.id)
   )
+  // If a key has several copies, the map keeps that of the highest client.
   const copies = new Map(fresh.reverse().map((copy) => [placeOf(copy), copy.id]))
+  // The item that was copied is among the roots too, as a tombstone. If the page's current item of
+  // that key is another one, or is deleted, the page has edited the key since.
   return roots.flatMap((root) => {
     const copy = copies.get(placeOf(root))
     // A page that lacks the copied item is behind. Its own edits are concurrent with that item, so
@@ -215,6 +227,8 @@ function displacedBy(doc: Y.Doc, update: Uint8Array): Displaced[] {
 function linkForUndo(doc: Y.Doc, { item, copy, edit }: Displaced): void {
   const copied = has(doc, copy) ? Y.getItem(doc.store, copy) : undefined
   const bridge = copied instanceof Y.Item ? copied.left : null
+  // The item is the user's own if this page has written it, or if it is an earlier copy whose
+  // bridge was linked here.
   const isOwn = item.id.client === doc.clientID || Y.compareIDs(item.left?.redone ?? null, item.id)
   if (bridge === null || !(isOwn || edit === 'deleted')) return
   bridge.redone = copy
@@ -258,6 +272,8 @@ export function displacedIn(
   { store, share }: Y.Doc,
   before: ReadonlyMap<number, number>
 ): Displaced[] {
+  // A copier is a high client id whose predecessor, the bridger, is in the document too. The items
+  // of a key stand in the order: displaced item, bridge, copy.
   const copies = [...store.clients].flatMap(([client, structs]) =>
     client > FIRST_COPIER && store.clients.has(client - 1) ? structs : []
   )
@@ -268,6 +284,7 @@ export function displacedIn(
     if (item === null) return []
     const mark = share.get(MARKS)?._map.get(markOf(item))
     const { client, clock } = (mark ?? item).lastId
+    // The edit (the item, or the mark of its deletion) was there before the load, so it is not new.
     if (clock < (before.get(client) ?? 0)) return []
     if (mark !== undefined) return { item, copy: copy.id, edit: 'deleted' }
     const hasValue = isPlain(item) && !(item.content instanceof Y.ContentDeleted)

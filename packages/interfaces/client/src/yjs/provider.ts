@@ -285,6 +285,8 @@ export class HalleyProvider {
   /** Records local deletions, and notes loaded edits that a copy has displaced. */
   readonly #onTransaction = (transaction: Y.Transaction): void => {
     const { local, origin, doc, beforeState } = transaction
+    // `unshift` returns the new length: any loaded edit that waits needs a catch-up, which compares
+    // it with the whole log.
     if (local) markDeletions(transaction)
     else if (origin !== this && this.#loaded.unshift(...displacedIn(doc, beforeState)) > 0)
       this.#catchUpSoon()
@@ -404,6 +406,8 @@ export class HalleyProvider {
     const slept = sleep(ms, refusal.signal)
     this.#refusal = refusal
     if (isReadOnly) this.#setCanWrite(false)
+    // The connection was lost while the update was in flight, so `#offline` came too early to end
+    // this pause.
     if (!this.#isSynced) this.#retry()
     await slept
     this.#refusal = undefined

@@ -302,6 +302,8 @@ class Origins {
   itemsIn(doc: Y.Doc): Set<Y.Item | Y.GC> {
     const named = new Set<Y.Item | Y.GC>()
     for (const [client, changes] of this.#changes) {
+      // The structs and the changes are both sorted by clock, so one pass sums the changes up. A
+      // struct is named if the count at its first id is above 0, or changes within its ids.
       const clocks = [...changes.keys(), Number.POSITIVE_INFINITY].sort((a, b) => a - b)
       let [next, count] = [0, 0]
       for (const struct of doc.store.clients.get(client) ?? []) {

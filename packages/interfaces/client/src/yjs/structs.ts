@@ -53,7 +53,10 @@ const [GC, DELETED, JSON_VALUES, BINARY, TEXT, EMBED, FORMAT, TYPE, VALUES, DOC,
 /** The types that have a name: XmlElement and XmlHook. */
 const NAMED_TYPES = [3, 5]
 
-/** The tags of values in lib0's encoding. For those of a fixed size, the bytes that follow. */
+/**
+ * The tags of values in lib0's encoding. FIXED_BYTES has the bytes that follow the tag of a value
+ * with a fixed size: true, false, bigint, float64, float32, null and undefined.
+ */
 const [BYTES, ARRAY, OBJECT, STRING, INTEGER] = [116, 117, 118, 119, 125]
 const FIXED_BYTES: Readonly<Record<number, number>> = {
   120: 0,
@@ -114,6 +117,7 @@ export class UpdateReader {
 
   /** Encodes a struct as deleted, without reading its content. Not for a piece of a text. */
   encodeDeleted({ from, contentAt, length }: Struct): Uint8Array {
+    // The flags and origins stay. The kind becomes DELETED, whose content is only its length.
     const [flags = 0, ...rest] = this.#slice(from, contentAt)
     return Uint8Array.from([(flags & ~KIND) | DELETED, ...rest, ...uint(length)])
   }
@@ -166,6 +170,8 @@ export class UpdateReader {
     const piece = this.#slice(from, from + size)
     for (let at = 0; at < size; at++) {
       const byte = piece[at] as number
+      // The first byte of each character counts. A character of four bytes (from 0xf0) takes two
+      // code units.
       if (byte < 0x80 || byte >= 0xc0) length += byte >= 0xf0 ? 2 : 1
     }
     cursor.at += size
@@ -184,6 +190,7 @@ export class UpdateReader {
   }
 
   #skipParent(flags: number): void {
+    // The parent is the name of a root type (1), or else the id of an item.
     if (this.#uint() === 1) this.#skipStrings(1)
     else this.#id()
     if (flags & HAS_KEY) this.#skipStrings(1)

@@ -67,7 +67,10 @@ export class Unsent {
     return this.#all.reduce((sum, { length }) => sum + length, 0) <= SOON.bytes
   }
 
-  /** The least pause after a refusal, in milliseconds. */
+  /**
+   * The least pause after a refusal, in milliseconds. An upload needs none, because its parts are
+   * not sent again.
+   */
   get pauseMs(): number {
     return this.#bytes <= PART_BYTES ? this.#bytes / RETRY_RATE : 0
   }
@@ -166,6 +169,8 @@ function withoutDeleted(update: Uint8Array, doc: Y.Doc): Uint8Array {
   // each difference.
   copy.store.pendingStructs = copy.store.pendingDs = null
   const all = Y.encodeStateVector(copy)
+  // A state vector that lacks only the structs from the start of `update` on. The difference
+  // against it is those structs, as the copy has them.
   const known = new Map([...Y.decodeStateVector(all), ...Y.parseUpdateMeta(update).from])
   // Yjs ends each difference with all deletions of the document. They are replaced with the
   // update's own deletions, because the class's `onEdit` must see only those.

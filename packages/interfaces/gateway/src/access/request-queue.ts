@@ -193,6 +193,7 @@ export class RequestQueue {
     if (hasSpareCpu || isShort || now - highAt > LEVEL_MS || now - since > REVIEW_MS)
       this.#growth = growthFrom(now, window.running + this.#waiting)
     const isSteady = this.#state === 'steady'
+    // The window loses its limit once no request has had to wait for a while.
     const isUnused = this.#waiting === 0 && now - this.#queuedAt > LEVEL_MS
     if (isUnused && (isSteady || !window.isTooLarge)) window.size = Number.POSITIVE_INFINITY
     else window.adapt(this.#wasFull, isSteady ? FEW_REQUESTS : 1)

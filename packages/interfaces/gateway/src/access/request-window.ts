@@ -93,6 +93,8 @@ export class RequestWindow {
    */
   adapt(wasFull: boolean, least: number): void {
     const size = Number.isFinite(this.size) ? this.size : this.running
+    // A pressure of 0 gives 1.25, one of 1 keeps the size, and 2 or more give 0.75. A window grows
+    // only if it has held a request back.
     const factor = 1.25 - 0.25 * Math.min(2, this.#pressure)
     this.size = Math.max(least, factor < 1 || wasFull ? size * factor : size)
   }

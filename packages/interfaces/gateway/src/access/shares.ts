@@ -192,6 +192,7 @@ export class Shares {
     const [heavyMs, paidHeavyMs] = [price > HEAVY_MS ? price : 0, paidMs > HEAVY_MS ? paidMs : 0]
     if (heavyMs !== paidHeavyMs) this.#chargeHeavy(account, visitor, heavyMs - paidHeavyMs, now)
     if (heavyMs === 0) {
+      // What was paid to `heavy` has just been refunded, so only a light payment counts here.
       if (this.#hasOthers(visitor, now))
         account.light.charge((price - paidMs + paidHeavyMs) * this.#strain)
       if (!this.#heavyConnections.has(connection)) this.#lightAt = now

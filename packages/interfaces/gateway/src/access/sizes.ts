@@ -75,7 +75,8 @@ export class ParsedValues {
 
   #charge(source: Source, values: number): () => void {
     const quota = this.#quota
-    // Any single request has to fit, however small the heap is.
+    // Any single request has to fit, however small the heap is. So it is charged at most 75 % of
+    // the quota, of which one address may hold 80 %.
     let bytes = Math.min(values * VALUE_HEAP_BYTES, Math.floor(0.75 * quota.allowed))
     const release = (): void => {
       quota.add(source, -bytes)

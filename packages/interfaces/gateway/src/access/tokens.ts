@@ -60,6 +60,7 @@ export function parseTokens(text: string, mayBeEmpty = false): Tokens {
   for (const [at, line] of text.split(/\r\n?|\n/).entries()) {
     const entry = line.replace(/(?:^|\s)#.*$/, '').trim()
     if (entry === '') continue
+    // The right may be followed by `:` or `=`, and the token may be in quotes.
     const [, name = '', typed = ''] = /^(.*?[\w-])[:=]?\s+(\S+)$/.exec(entry) ?? []
     const grant = parseGrant(name)
     const token = typed.replace(/^["']|["']$/g, '')

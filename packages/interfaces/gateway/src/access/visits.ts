@@ -129,6 +129,8 @@ export class Visits {
     const jwt = about.isForOwnedKeys || about.isForClass ? undefined : jwtOf(call.headers)
     const source = sourceOf(address ?? 'unknown')
     const visitor = (jwt && this.#users.get(sha256(jwt))) || source
+    // The kind (`Visit.kind` in shares.ts) is the HTTP method, the class or key, and the method
+    // that is called, if any.
     const kind = `${method} ${params[0]} ${about.calls ?? (about.isForVisitors ? params.at(-1) : '')}`
     this.#sampleIfDue()
     this.#shares.seen(visitor, this.#now())
@@ -307,8 +309,9 @@ export class Visits {
   }
 
   /**
-   * Gives the user of a valid JWT a share of its own from now on. That a request has succeeded
-   * proves nothing, because some routes ignore the JWT. After the others, the node has it cached.
+   * Gives the user of a valid JWT a share of its own from now on. The JWT is verified here, because
+   * some routes ignore it, so a request's success proves nothing. After any other route this is
+   * cheap: the node has cached the result.
    */
   async #identify(jwt: string): Promise<void> {
     try {

@@ -160,6 +160,7 @@ export class Outbox {
         this.#unpingedBytes = length
       }
       at = frames.writeUInt8(kind, at)
+      // A length below 126 takes one byte. The value 126 says that two bytes of length follow.
       if (length < 126) at = frames.writeUInt8(length, at)
       else at = frames.writeUInt16BE(length, frames.writeUInt8(126, at))
       at += typeof data === 'string' ? frames.write(data, at) : data.copy(frames, at)

@@ -62,6 +62,7 @@ function withBody(
 
 function readEnvelope(text: string): Message {
   const [allowed, { values }] = [GATEWAY_LIMITS.headerBytes, BODY_LIMITS.usual]
+  // Each value takes at least one character, so the values of a short text need not be counted.
   if (text.length > allowed || (text.length > values && outlineOf(text).values > values)) {
     const message = `besides its body, the message has more than ${allowed} bytes or ${values} values`
     throw new GatewayError('HEADERS_TOO_LARGE', message, { allowed })

@@ -95,6 +95,7 @@ export class SocketRooms implements JoinedRooms {
     try {
       limits.admit(request)
     } catch (error) {
+      // A refused join counts as a message, so that a flood of them is slowed too.
       this.#slow(undefined, 0)
       throw error
     }
@@ -252,6 +253,7 @@ class Member {
     if (typeof method !== 'string' || !Array.isArray(args) || !Array.isArray(absent))
       throw wrongMessage()
     checkCallable(method)
+    // JSON has no `undefined`, so such arguments come as null, and `absent` lists their positions.
     const values = boxedFromJson(args) as (Value | undefined)[]
     for (const index of absent)
       if (Number.isInteger(index) && values[index] === null) values[index] = undefined

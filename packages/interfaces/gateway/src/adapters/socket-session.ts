@@ -232,6 +232,7 @@ export class Session {
       if (match?.route.about.isEndless) this.#countWatch(pending)
       this.#checkLimits(match?.route, method, path)
       admit(this.#endpoint, need, this.#credential)
+      // A write is dropped if its client has gone. ../event-loop.ts says why.
       if (method !== 'GET') {
         await pendingDisconnects()
         if (!this.#outbox.isOpen) pending.cancel()
@@ -255,6 +256,7 @@ export class Session {
     this.#forget(pending)
     if (answer !== undefined && !pending.isCancelled) {
       const { status, headers, body } = answer
+      // `#forget` has just set `lastMs` to the present time.
       const seconds = (this.#connection.lastMs - startMs) / 1_000
       // A watch or a join lasts as long as its client wants, so its duration means nothing.
       if (!isLasting)

@@ -221,6 +221,8 @@ export class Connections {
   takeSlotIfFree(connection: Connection): boolean {
     if (connection.hasSlot || connection.isClosed) return true
     if (!this.#hasFreeSlot()) {
+      // The holder of a slot that has been idle longest. If none is idle, this is any connection,
+      // and the next line rejects it.
       const idle = maxBy(this.#all, ({ hasSlot, requests, lastMs }) =>
         hasSlot && requests === 0 ? -lastMs : Number.NEGATIVE_INFINITY
       ) as Connection

@@ -71,6 +71,7 @@ export function serveInOrder(
         connection,
         `it sent more than ${allowed} requests without waiting for answers`
       )
+    // Of the body, Node.js buffers at most the stream's high-water mark while the request waits.
     const bytes = [request.url ?? '', ...request.rawHeaders].reduce(
       (sum, { length }) => sum + length,
       REQUEST_BYTES +

@@ -43,6 +43,8 @@ function inValue(before: unknown, after: unknown, path: string, budget: Budget):
   else if (isPlainObject(before) && isPlainObject(after))
     inside = inObject(before, after, path, budget)
   const longest = text.length + path.length
+  // The sum is a cheap lower bound of the operations' length. It saves serializing them if they
+  // cannot be shorter.
   const isShorter =
     inside !== undefined &&
     inside.reduce((sum, operation) => sum + operation.path.length + SHORTEST_OPERATION, 0) <

@@ -158,6 +158,8 @@ function pageRoute(
 ): Route {
   const answer = async (call: Call): Promise<Answer> => {
     const { objects, ...rest } = await pageOf(readQuery(call))
+    // This builds `{"objects":[A,B],"next":…}`. The two `slice(1)` drop the first comma, and the
+    // opening brace of `rest`.
     const lines = objects.flatMap((object) => [Buffer.from(','), exportLine(object)]).slice(1)
     const end = `],${JSON.stringify(rest).slice(1)}`
     const content = Buffer.concat([Buffer.from('{"objects":['), ...lines, Buffer.from(end)])

@@ -158,6 +158,7 @@ async function callMethod(classes: Classes, call: Call): Promise<Answer> {
       ? classes.call(name, id, method, args, options)
       : roomsOf(call).find(`${name}/${id}`, String(joined)).call(method, args, options))
     const body = { value: jsonWriterFor(call)(value), revision, usage, coordinator }
+    // Only an ordered instance has a revision.
     const mayNumber = options.idempotencyKey !== undefined && revision !== undefined
     return mayNumber ? { status: 200, headers: SESSIONS, body } : { status: 200, body }
   } catch (error) {

@@ -491,6 +491,7 @@ async function inspect(store: ObjectStore, call: Call): Promise<Answer> {
  * that `onGet` hides. Only an operator or the object's creator is shown them.
  */
 function withoutSecrets(inspection: Inspection): Inspection {
+  // The hashes of the code that has an `onGet`. Only such code can hide its state.
   const hidden = inspection.versions
     .filter(({ handlers }) => handlers.includes('onGet'))
     .map(({ codeHash }) => codeHash)
