@@ -162,7 +162,10 @@ export class Background {
   #ranges: Ranges | undefined
   /** Whether the ranges skip a home because it is down, so that this node may be its stand-in. */
   #isStandingIn = false
-  /** This node is leaving (`vacate`). Like a visiting node, it then counts as closed. */
+  /**
+   * This node is leaving (`vacate`). It then accepts no copies (`isClosed`), like a visitor, which
+   * is a node that stores nothing.
+   */
   #isVacating = false
   #requestAt = Number.NEGATIVE_INFINITY
   /**
@@ -186,6 +189,7 @@ export class Background {
     this.#window = new Window({
       maxSize: options.isRepairCapped ? 0 : options.transfersAtOnce * WINDOW_PER_PIECE.copies,
       now: init.now,
+      // The window counts as in use when all ordinary places and half of its own are taken.
       isFilled: (size) => throttle.running >= options.transfersAtOnce + size / 2
     })
     const inbound = new Inbound()
@@ -296,6 +300,8 @@ export class Background {
       doubted: (key) => this.#quarantine.doubted(key),
       isUnconfirmed: (key, record) => this.#quarantine.isUnconfirmed(key, record),
       missingFor: (key) => this.outages.missingFor(key),
+      // If all former homes of the key were lost, this node claims to be present only since now, so
+      // that it is no witness of a deletion (repair/survey.ts).
       since: (key) => (this.outages.hasLost(key) ? init.wall() : this.#absence.since)
     })
     this.#exchanges = new Exchanges({
@@ -305,6 +311,8 @@ export class Background {
       inbound,
       prng: prng.fork('exchanges'),
       roundCompleted: () => {
+        // The doubt after a long absence ends only when no unchecked copy can be left on the disk.
+        // Exchanges do not cover leftovers.
         if (this.#quarantine.hasConfirmedAll() && this.#leftovers.count === 0)
           this.#absence.compared(parts.now())
       }

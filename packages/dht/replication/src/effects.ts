@@ -132,7 +132,7 @@ export type ReplicationEffect =
 /**
  * A query of the disk's index: the keys in `regions` that come after the key `after`, ordered by
  * position. A key's position is its hash, and a region is all positions with a given prefix
- * (model/positions.ts).
+ * (model/record/positions.ts).
  */
 export interface Listing {
   /** Only objects with this N. */

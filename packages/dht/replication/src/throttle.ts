@@ -40,8 +40,8 @@ export interface ThrottleInit {
 export const WINDOW_PER_PIECE = { copies: 96, bytes: 128 * 1024 }
 
 /**
- * The lower limits while the node serves requests. Those share links and commits with the copies,
- * and cannot overtake them there. By default 256 copies in 128 KiB.
+ * The lower limits while the node serves requests. Requests share links and commits with the
+ * copies, and cannot overtake them there. By default 256 copies in 128 KiB.
  */
 const WINDOW_BESIDE_REQUESTS = { copies: 16, bytes: 8 * 1024 }
 
@@ -149,6 +149,7 @@ export class Throttle {
     this.#changedAt = now
     if (!this.#init.isServing()) return
     const resumeAt = Math.max(this.#resumeAt, since - CREDIT_MS)
+    // The work and its pause together: at 25 %, 10 ms of work make a cycle of 40 ms.
     const cycleMs = ((now - since) * 100) / this.#init.options.repairPercent
     this.#resumeAt = Math.min(resumeAt + cycleMs, now + LONGEST_PAUSE_MS)
   }

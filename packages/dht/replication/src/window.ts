@@ -36,6 +36,10 @@ const TARGET_MS = 500
 /** Without an answer for this long, the window closes. */
 const PAUSE_MS = 2_000
 
+/**
+ * What each answer adds to the size. A round trip brings a whole window of answers, so these double
+ * it or halve it.
+ */
 const GROWTH = { prompt: 1, late: -1 / 2 }
 
 /** Peers whose fastest answer is remembered. */

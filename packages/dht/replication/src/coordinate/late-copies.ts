@@ -61,6 +61,7 @@ export class LateCopies {
   owe(key: Key, record: ObjectRecord, homes: readonly NodeId[]): void {
     const now = this.#init.now()
     this.#init.counts.add('copiesPostponed', homes.length)
+    // The time is rounded down to a multiple of BATCH_MS, so that many keys fall due together.
     if (!this.#lagging.has(key))
       this.#deadlines.set(now + LATE_MS - (now % BATCH_MS), 'homes get the latest version', key)
     this.#lagging.set(key, { record, homes })

@@ -275,6 +275,8 @@ export class QuorumRead {
     const { n, r, w } = this.#quorum
     if (own.n === n && own.r === r && own.w === w) return []
     this.#quorum = own
+    // More nodes are needed if N has grown. A narrow read has asked only R homes, so it also needs
+    // more if R has grown, or if N has shrunk and some of those are no longer homes.
     const isWider = own.n > n || (this.#plan.narrow !== undefined && (own.n < n || own.r > r))
     return isWider ? this.#targets.switchTo(own) : []
   }

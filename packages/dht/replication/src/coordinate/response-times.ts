@@ -89,7 +89,8 @@ const NODES_REMEMBERED = 1_024
 
 /**
  * The smoothed response time of each node. A read that asks only some of the replicas asks the
- * fastest. Otherwise one distant or busy replica would slow down two gets in three.
+ * fastest. Otherwise, with R = 2 of N = 3, one distant or busy replica would slow down two gets in
+ * three.
  */
 export class ResponseTimes {
   readonly #smoothed = new LruMap<NodeId, Millis>(NODES_REMEMBERED)

@@ -73,6 +73,9 @@ export class Screening {
     const isAbsent = (node: NodeId): boolean => this.#absent.includes(node) || this.#isDown(node)
     for (const [node, answer] of this.#open) {
       if (answer === undefined) continue
+      // An empty answer, or that of a replica, counts at once. Any other waits until it is the
+      // nearest open one. It then counts if it can harm no object with code (`unguarded`), or if
+      // its node has `proved` that it had a copy.
       let counts = isEmptyRecord(answer.record) || isAmongFirst(n, this.#list, node, isAbsent)
       if (!counts) {
         const isNext = this.#open.keys().every((other) => this.#rankOf(other) >= this.#rankOf(node))

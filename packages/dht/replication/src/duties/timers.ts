@@ -225,8 +225,8 @@ export class Timers {
   }
 
   /**
-   * The wall clock was set back. Repeating timers do not wait for it to catch up (see
-   * correctForClockRollback).
+   * The wall clock was set back. Repeating timers must not wait for it to catch up, so all waiting
+   * alarms are checked now. The check computes their due times again (`correctForClockRollback`).
    */
   #makeAllDue(): void {
     for (const alarm of this.#alarms.values()) if (alarm.phase === 'waiting') this.#makeDue(alarm)

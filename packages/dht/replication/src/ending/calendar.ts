@@ -62,6 +62,7 @@ export class Calendar {
   }
 }
 
+/** A time of the index plus a delay. The index has whole seconds, and 0 for never. */
 function after(seconds: number, ms: Millis): Millis {
   return seconds === 0 ? Number.POSITIVE_INFINITY : seconds * 1_000 + ms
 }

@@ -106,6 +106,8 @@ export class CautiousClock {
   check(): void {
     const { uptime, confirmedTime, leaptMs, now } = this.#init
     const wall = this.#init.wall()
+    // What the wall clock would show without a leap. At the first check, that is its last stored
+    // time, so the time for which the node was off counts as a leap.
     const expected =
       this.#offset === undefined
         ? (uptime?.clock?.checkedAt ?? uptime?.seenAt)
@@ -120,6 +122,7 @@ export class CautiousClock {
       ms: wall - (confirmed ?? expected ?? wall)
     })
 
+    // The shared leaps: how far the confirmed time itself has jumped since the last check.
     const ms = Math.max(0, leaptMs() - this.#leaptMs)
     this.#leaptMs += ms
     this.#shared = this.#updated(this.#shared, { to: wall, ms })

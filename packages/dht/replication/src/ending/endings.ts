@@ -151,6 +151,8 @@ export class Endings {
     if (endedAt === undefined || handoff.hints.keeps(key) || leases.holds(key)) return false
     if (quarantine.mayHaveSentSuperseded) return false
     return (
+      // The grace time must have passed by the ordinary clock. The cautious clock only has to
+      // confirm that the record has ended at all.
       endedAt + options.graceMs <= this.time + skewMs &&
       endedAt <= this.#certainTime(record) + skewMs
     )

@@ -82,6 +82,8 @@ export class Sweep {
       this.#isLate = false
       return
     }
+    // True if the throttle has given this work a place, which `done` has to free. A late sweep
+    // proceeds without one.
     const isThrottled = throttle.begin()
     if (!isThrottled && !this.#isLate) return
     this.#isWorking = true
@@ -98,6 +100,7 @@ export class Sweep {
     return this.#listings.length > 0 || this.#due.length > 0
   }
 
+  /** Whether to list before the next batch: the batch is not full, and the listing has its N. */
   get #mayListMore(): boolean {
     const [listing] = this.#listings
     return (
@@ -144,6 +147,10 @@ export class Sweep {
     return this.#due.splice(0, count)
   }
 
+  /**
+   * Shrinks the copies that need no other home, then proposes the shrinking of the rest, and then
+   * the purges.
+   */
   #end(batch: readonly IndexEntry[], done: () => void): void {
     const { calendar } = this.#init
     const toShrink = batch.filter((entry) => calendar.shrinksAt(entry) <= this.#time)

@@ -26,6 +26,7 @@ export function findFreeKeys<Item extends LocatedKey>(
   done: (free: readonly Item[]) => void
 ): void {
   const { probeHere, standings } = init
+  // While this node is joining, or others are handing over, a key may exist where no probe looks.
   if (standings.isJoining || standings.leaving.length > 0) return done([])
   probeHere(items.map(keyOf), (areAbsent) => {
     const absentHere = items.filter((_, at) => areAbsent[at])

@@ -132,6 +132,7 @@ export class ExtraCopies {
       for (const [node, holder] of [...holders]) {
         // An empty digest means that the node has no copy, so it need not hear of a deletion.
         const isDone = holder.until <= now() || (isDeleted && holder.digest === '')
+        // A holder is forgotten when its lease has expired, or the object is deleted.
         if (isDeleted || isDone) holders.delete(node)
         const isAddressed = isDeleted || nodes.includes(node)
         if (isDone || !isAddressed) continue

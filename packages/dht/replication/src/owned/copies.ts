@@ -88,6 +88,10 @@ export class OwnedCopies implements OwnedRecords {
     return yield* this.#verifier.sift(key, offered, copy)
   }
 
+  /**
+   * Joins the writes with the copy, and stores the result. When all are answered, the writes that
+   * have queued up meanwhile begin the next join.
+   */
   #join(key: Key, writes: readonly Write[]): void {
     const queue: Write[] = []
     this.#queues.set(key, queue)

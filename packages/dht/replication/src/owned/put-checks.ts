@@ -55,8 +55,10 @@ export function refusalOfPut(
   const rules = held.rulesWith(put)
   const standing = (entry: SignedEntry, seq = entry.seq) =>
     standingOf(signedKey(key), rules, { ...entry, seq })
-  // An author whose clock is behind has to sign again, or the entry would count as one from before
-  // the rules gave that author its present rights.
+  // The rules can make an author's standing depend on the entry's sequence number (`seq`), and the
+  // standing at Infinity is the present one. An entry with another standing would count as one from
+  // before the author got its present rights. Its author's clock may be behind, so it has to sign
+  // again.
   if (put.some((entry) => standing(entry) !== standing(entry, Number.POSITIVE_INFINITY)))
     return SUPERSEDED
   const stranger = put.find((entry) => standing(entry) === 'stranger')

@@ -80,7 +80,8 @@ export class OwnedRequests {
     const hasOnly = (...names: string[]): boolean =>
       Object.keys(terms).every((name) => names.includes(name))
     // A lying node can answer quickly with an old version. So a watcher's get, which follows the
-    // report of a newer one, waits for all homes.
+    // report of a newer one, waits for all homes. The only options that a get may have are
+    // `watching` and `everyHome`, and both ask for that.
     const everyone = Object.keys(terms).length > 0
     if (request.op === 'get' && hasOnly('everyHome', 'watching'))
       this.#get(key, everyone, from, answer)
@@ -207,9 +208,9 @@ export class OwnedRequests {
     }
     const write = quorumWriteOf(this.#init, key, list, quorum)
     const hint = write.ownHint
-    // A node that lacks the key's other entries must not answer a get alone. The read has repaired
-    // the homes that it asked, so the changes suffice if every read includes one of those.
-    // Stand-ins get everything.
+    // A home may be sent only the put's changes, but if it lacks the key's other entries, a get
+    // must not rely on it alone. The put's read has repaired the R homes that it asked. So the
+    // changes suffice if any R homes include one of those. Stand-ins always get `recordOfPut`.
     const doReadsOverlap = 2 * quorum.r > n
     const changes = doReadsOverlap ? verifier.changesOfPut(key, joined, entries) : undefined
     const recordFor = (standsInFor: NodeId | undefined): ObjectRecord =>

@@ -26,12 +26,15 @@ export const FULL: Failure = {
   message: `the key has no room for the entry: its owner and writers have ${ENTRY_ROOM.member} bytes, and its guests ${ENTRY_ROOM.guest}. A get lists the \`guests\` that take room, and the owner can ban them`
 }
 
-/** With more changed slots than this, a copy begins with a new base. */
+/**
+ * `copy` has to clone `#changed`. With more slots than this, they are merged into `#base` first.
+ */
 const CHANGED_SLOTS = 32
 
 export class Room {
   readonly key: Key
   readonly rules: SignedRules
+  /** The bytes that are still free, for each standing. */
   #left: Record<keyof typeof ENTRY_ROOM, number> = { ...ENTRY_ROOM }
   /** Copies share the base. The slots in `#changed` override it. */
   #base: ReadonlyMap<string, SignedEntry> = new Map()

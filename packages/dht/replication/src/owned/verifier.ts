@@ -1,5 +1,5 @@
-// Decides which entries of an owned key (model/entries.ts) are authentic and permitted, and joins
-// records. Start here for this folder:
+// Decides which entries of an owned key (model/record/entries.ts) are authentic and permitted, and
+// joins records. Start here for this folder:
 //
 //   verifier.ts    what may enter
 //   put-checks.ts  what a put has to meet before its signatures are checked
@@ -96,7 +96,9 @@ export interface Joined {
   readonly dropped: ReadonlyMap<string, Failure>
 }
 
-/** The size of each cache. An item takes about 150 bytes, and that of a state its key as well. */
+/**
+ * The size of each cache. An item takes about 150 bytes. An item of `#valid` holds its key besides.
+ */
 const CACHED = 32_768
 
 /**
@@ -209,7 +211,8 @@ export class EntryVerifier {
       const obstacle = obstacleTo(key, rules, room, entry)
       const isDoubtful = obstacle === undefined && !room.has(entry)
       const failure = isDoubtful ? yield* this.#failureOf(key, rules, entry) : undefined
-      // An honest node with earlier rules has entries that the present validator refuses.
+      // A failure refuses the whole record, with one exception. An honest node with earlier rules
+      // has authentic entries that the present validator refuses, and then only those are left out.
       if (failure !== undefined && (failure === FORGED || !hasEarlierRules)) return failure
       const refusal = obstacle ?? failure
       if (refusal !== undefined) refusals.push(refusal)
@@ -294,7 +297,10 @@ export class EntryVerifier {
     return yield* this.join(key, record, entries)
   }
 
-  /** A join of a record with at most one version, which is usual, without decoding it. */
+  /**
+   * Like `join`, but returns only the record. A valid record with at most one version, which is
+   * usual, needs no join, and is not even decoded if its state is cached as valid.
+   */
   *settle(key: Key, record: ObjectRecord): Work<ObjectRecord> {
     const verified = yield* this.verify(key, record)
     return 'code' in verified ? (yield* this.join(key, record)).record : verified

@@ -37,7 +37,9 @@ export function listBusyCells(
   done: (listed: ReadonlyMap<Cell, Differing>) => void
 ): void {
   if (cells.length === 0 || objectsIn(cells) > MAX_OBJECTS) return done(new Map())
+  // The digest of each copy, by cell, key and home.
   const copies = new Map(cells.map((cell) => [cell, new Map<Key, Map<NodeId, string>>()]))
+  // Each home gets one listing for each N, which covers all its cells with that N.
   const shares = cells.flatMap((cell) => cell.homes.map((home) => ({ home, cell })))
   const groups = Map.groupBy(shares, ({ home, cell }) => `${cell.n} ${home}`)
   let pending = groups.size
@@ -67,6 +69,7 @@ export function countStuck(homes: readonly NodeId[], earlier: Differing, later: 
   }).length
 }
 
+/** The keys that some home lacks, or whose digests are not all equal. */
 function differing({ homes }: Cell, keys: Differing): Differing {
   return new Map(
     [...keys].filter(
@@ -92,7 +95,8 @@ function listAt(
   const { n, region } = cells[0] as Cell
   const bits = regionBits(region)
   const found = new Map<Region, Map<Key, string>>()
-  // A faulty home could offer further pages for ever.
+  // A faulty home could offer further pages for ever, so it gets twice the pages that the expected
+  // keys and regions need.
   let pagesLeft =
     2 * (Math.ceil(objectsIn(cells) / LISTED_KEYS) + Math.ceil(cells.length / COMPARED_REGIONS))
   const listFrom = (at: number, after?: Key): void => {

@@ -62,6 +62,7 @@ interface FoundKey {
   record?: ObjectRecord
 }
 
+/** Collects one page, by the steps at the top. */
 export function collect(
   init: BackgroundParts,
   wanted: Collection,
@@ -90,11 +91,14 @@ export function collect(
     return holders.some((group) => group.nodes.includes(init.self))
   }
 
+  /** Runs once all lists have arrived: steps 2 to 4. */
   function readPage(): void {
     const pageEnds = pages.flatMap(({ page }) => page.more ?? []).sort(byPosition)
     const keys = findKeys(pages, pageEnds[0])
     const finish = (objects: Collected['objects'], unread: readonly Key[]): void => {
       const read = objects.length + unread.length
+      // If the page was full before all keys were read, the next one begins after the last key that
+      // was. Otherwise it begins where the earliest truncated list ends, if there is one.
       const more = read < keys.length ? keys[read - 1]?.key : pageEnds[0]
       done({
         objects,
@@ -205,6 +209,7 @@ interface Batch {
  */
 function batchesOf(keys: readonly FoundKey[]): Batch[] {
   const batches: Batch[] = []
+  // For each node, the batch that is still being filled.
   const open = new Map<NodeId, Batch>()
   let pageBytes = 0
   for (const found of keys) {
@@ -296,7 +301,8 @@ function readMerged(
   let pending = holders.length
   for (const { nodes } of holders) {
     readOne(init, key, nodes, (record) => {
-      // A node that lies about an owned key must not keep the valid copies out of an export.
+      // One unread copy makes `merged` undefined for good. For an owned key it is skipped instead:
+      // a node that lies must not keep the valid copies out of an export.
       if (record !== undefined || !isOwned(key))
         merged = merged && record && mergeToFit(merged, record)
       if (--pending > 0) return

@@ -50,6 +50,7 @@ export interface ContactsInit {
  */
 const ABOUT_COPIES: ReadonlySet<Message['type']> = new Set(['write', 'stored', 'sums'])
 
+/** The most nodes that are remembered. */
 const CONTACTS = 256
 
 /**
@@ -137,6 +138,7 @@ export class Contacts {
       hasLeft,
       silence: this.#silenceOf(node)
     })
+    // Only a new contact, or the return of one that was down, is stored at once.
     if (before?.isDown !== false) this.#init.changed()
   }
 

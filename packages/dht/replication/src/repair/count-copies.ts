@@ -158,6 +158,8 @@ function compareCells(
   ): void => {
     const here = trees.tree(n).sum(region)
     const queried = Math.floor(region / CELLS_OF_REGION)
+    // A home has sent sums only for the regions that differ from this node's, so in any other
+    // region its sum is `here`.
     const sums = theirs.map(
       (sums) => sums && (sums.get(queried)?.[region % CELLS_OF_REGION] ?? here)
     )
@@ -194,7 +196,7 @@ function compareCells(
 
 /**
  * Whether all N homes have answered, and those that lack copies have been written since the earlier
- * count.
+ * count. The cell is then busy, and its sums cannot tell a stale copy from one that lags.
  */
 function hasMovedOn({ homes, sums, gaps }: ShortCell, earlier: ShortCell | undefined): boolean {
   return gaps.every((gap, at) => {
@@ -237,7 +239,8 @@ function tallyMissing(cells: readonly ShortCell[]): Omit<CopyCount, 'objects' | 
       else lacking.add(homes[at] as NodeId)
     }
     // Assumes that the objects missing at the home with the second largest gap are also missing at
-    // the one with the largest.
+    // the one with the largest, and so on. So the gaps [5, 2, 0] mean that 3 objects lack one copy,
+    // and 2 objects lack two.
     const sorted = gaps.toSorted((a, b) => b - a)
     for (let at = 0; at < sorted.length && sorted[at]! > 0; at++)
       short[at] = (short[at] ?? 0) + sorted[at]! - (sorted[at + 1] ?? 0)
@@ -269,7 +272,10 @@ function nameOf(node: NodeId, n: number): string {
   return `${n} ${node}`
 }
 
-/** A number, because a count looks up thousands of cells in one iteration of the event loop. */
+/**
+ * N and the region, packed into one key: a region has a leading 1 and CELL_BITS bits. It is a
+ * number, because a count looks up thousands of cells in one iteration of the event loop.
+ */
 function cellId({ region, n }: Cell): number {
   return n * 2 ** (CELL_BITS + 1) + region
 }

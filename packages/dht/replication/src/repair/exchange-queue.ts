@@ -150,6 +150,8 @@ export class ExchangeQueue {
     const { hasFailed, hasDiffered, learned, rest } = end
     if (rest === undefined) this.#rests.delete(nameOf(plan))
     else this.#rests.set(nameOf(plan), rest)
+    // The exchange was not fruitless. That ends the backoff, unless it failed before it could show
+    // a difference, and so says nothing.
     if (learned > 0 || !hasDiffered) {
       if (learned > 0 || !hasFailed) this.#backoffs.delete(peer)
       return
@@ -171,6 +173,7 @@ export class ExchangeQueue {
     })
   }
 
+  /** Removes the first urgent plan, joined with all others for the same peer and N. */
   #nextUrgent(): ExchangePlan | undefined {
     const [first] = this.#urgent.values()
     if (first === undefined) return undefined

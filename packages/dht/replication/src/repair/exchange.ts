@@ -172,7 +172,10 @@ export class Exchange {
     return this.#mayAsk || this.#transfers.length > 0
   }
 
-  /** The queue that the next transfer is taken from. */
+  /**
+   * The queue that the next transfer is taken from. The postponed keys get their turn only when no
+   * other key is waiting, and none can still be found.
+   */
   get #transfers(): Difference[] {
     const hasFoundAll = this.#pendingRpcs === 0 && (this.#isAtLimit || !this.#hasRegions)
     return hasFoundAll && this.#toTransfer.length === 0 ? this.#postponed : this.#toTransfer
@@ -180,7 +183,7 @@ export class Exchange {
 
   /**
    * Keys are looked for only as far ahead as the transfers need: one page, and two round trips of
-   * the window.
+   * the throttle's window (../window.ts). Each RPC in flight counts as a full page of keys.
    */
   get #mayAsk(): boolean {
     const ahead = this.#toTransfer.length + this.#pendingRpcs * LISTED_KEYS
@@ -216,10 +219,15 @@ export class Exchange {
     return true
   }
 
+  /** Whether this node lacks the copy, and so many keys differ that it is probably being filled. */
   #isBulkFetch({ here }: Difference): boolean {
     return here === undefined && this.#differing >= BULK_KEYS
   }
 
+  /**
+   * Sends the next RPC. A listing that has begun is continued first. A new one waits until it has a
+   * full batch of regions, or nothing is left to compare.
+   */
   #ask(): void {
     const page = this.#nextPages.shift()
     const isTimeToList =
@@ -252,9 +260,11 @@ export class Exchange {
    * differ.
    */
   #descend(region: Region, theirs: readonly Sum[]): void {
+    // The peer sends no sums for a region that is equal on both sides.
     if (theirs.length === 0) return
     this.#hasDiffered = true
     const parts = partsOf(region)
+    // The smallest regions have no parts, and can only be listed.
     if (parts.length === 0) {
       this.#toList.push(region)
       return
@@ -293,6 +303,7 @@ export class Exchange {
   #listed(regions: readonly Region[], compared: ComparedPages | undefined): void {
     if (compared === undefined) this.#hasFailed = true
     else {
+      // Keys that only this node has are left to a peer that fetches them itself.
       const differences = compared.differences.filter(
         ({ there }) => there !== undefined || !this.#peerFetches
       )
@@ -303,6 +314,9 @@ export class Exchange {
     this.#endRpc()
   }
 
+  /**
+   * Transfers a postponed key, unless this node has received the peer's version of it meanwhile.
+   */
   #transferUnlessArrived(difference: Difference, ended: () => void): void {
     const { key, there } = difference
     const transfer = (): void => this.#transfer(difference, ended)

@@ -181,6 +181,10 @@ export class Exchanges {
     return this.#cachedPlans.plans
   }
 
+  /**
+   * The plans of a round. A home that is skipped because it is down gets its plans too, so that
+   * `up` finds them when it is back.
+   */
   #plan(nValues: readonly number[]): ExchangePlan[] {
     const { self } = this.#init
     const ranges = this.#ranges
@@ -225,6 +229,7 @@ export class Exchanges {
   #transfer(plan: ExchangePlan, difference: Difference, done: (outcome: Transfer) => void): void {
     const { key, there } = difference
     const failed = (): void => done('failed')
+    // `there` is the digest of the peer's copy. Without one, only this node has the key.
     if (there !== undefined) return this.#fetch(plan.peer, difference, done, failed)
     const onCopy = ({ record }: { record: ObjectRecord }): void =>
       this.#sendCopy(plan.peer, key, record, (outcome) => {
@@ -251,6 +256,8 @@ export class Exchanges {
       const stored = (record: ObjectRecord): void => {
         const hasChanged = here === undefined || compareBits64(digestOf(key, record), here) !== 0
         const outcome = hasChanged && !isEmptyRecord(record) ? 'learned' : 'nothing'
+        // Nothing is sent back if the peer has all of the merged record, or has dropped its copy
+        // since it listed it.
         if (isEmptyRecord(theirs) || includes(theirs, record)) return done(outcome)
         roles.mayRead(peer, key, record, (refusal) => {
           if (refusal !== undefined) done(outcome)
@@ -313,6 +320,9 @@ export class Exchanges {
     this.#current = undefined
     if (end.hasFailed || end.rest !== undefined) this.#isRoundFlawless = false
     this.#init.counts.add('differences', end.differing)
+    // An exchange that has brought many copies is filling this node. If it failed in part, it is
+    // repeated soon, as is one that made progress until it reached its limits. While the node is
+    // being filled, urgent exchanges follow each other without a pause.
     const isFilling = end.learned >= BULK_KEYS
     if (!end.isCancelled) {
       this.#queue.ended(plan, end, this.#init.now())

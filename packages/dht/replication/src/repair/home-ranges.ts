@@ -32,8 +32,8 @@ import type { ReplicationOptions } from '../options.ts'
 type HomeRangesOptions = Pick<ReplicationOptions, 'standInAfterMs'>
 
 /**
- * A fifth of `standInAfterMs`. It replaces that time for a node that is likely to leave for good
- * (`mayVanish`), and is the interval of its pings (failure-detector.ts).
+ * A fifth of `standInAfterMs`. A node that is likely to leave for good (`mayVanish`) is skipped
+ * after this shorter time, and is pinged at this interval (failure-detector.ts).
  */
 export function quickly({ standInAfterMs }: HomeRangesOptions): Millis {
   return Math.ceil(standInAfterMs / 5)
@@ -140,6 +140,7 @@ export class HomeRanges {
     return this.#neighbours.some(({ id }) => id === node)
   }
 
+  /** Computes the ranges without the skipped nodes and with them, and reports both. */
   #compute(now: Millis): void {
     this.#returnAt = undefined
     const neighbours = this.#neighbours
@@ -223,7 +224,8 @@ export class XorRanges implements Ranges {
 
   /**
    * Whether the network is too large to compute the ranges of all its nodes. A node knows only a
-   * part of a large network, so it also estimates the size from how close its neighbours are. The
+   * part of a large network, so it also estimates the size from how close its neighbours are.
+   * Within `radius` of it, a network of twice SURVEYED_NODES nodes has REPLICAS on average. The
    * factor of two allows for chance.
    */
   get #isLarge(): boolean {
@@ -367,6 +369,7 @@ function cover(from: number, to: number, regions: Region[]): void {
   for (let at = from; at < to;) {
     let bits = 0
     let size = KEY_SPACE_END
+    // A region must end by `to`, and begin at a multiple of its size.
     for (; bits < REGION_BITS && (at + size > to || !Number.isInteger(at / size)); size /= 2) bits++
     regions.push(regionOf(at / size, bits))
     at += size

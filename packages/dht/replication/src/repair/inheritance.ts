@@ -180,7 +180,9 @@ export class Inheritance {
     const { options, standings, isRestarted, isNews, inherit, now, wall, send } = this.#init
     const doubt = readDoubt(details, wall())
     if (doubt === undefined || !isNews(doubt)) return
+    // `mayExport` holds for the peers that this node trusts, and in a private cluster for all.
     if (mayExport(options, from)) return inherit(doubt, from)
+    // A claim is kept only from a present or leaving home, and only within the limits.
     const isHome = this.#present.some(({ id }) => id === from) || standings.leaving.includes(from)
     const count = this.#claims.filter(({ teller }) => teller.id === from).length
     if (
@@ -192,6 +194,8 @@ export class Inheritance {
       return
     this.#claims.push({ teller: { id: from, word }, doubt, until: now() + CLAIM_MS })
     this.wake()
+    // A newcomer says once that it is new (see the top). A node that has merely restarted is no
+    // newcomer, unless its cluster has joined another one since.
     if (
       !this.#saysNew &&
       (!isRestarted || this.#arrivedAt !== undefined) &&
@@ -261,8 +265,10 @@ export class Inheritance {
    */
   #judge(claims: readonly Claim[]): void {
     const { self, standings, n, inherit, now } = this.#init
+    // A node that has just arrived knows too few neighbours, so its claims stay unjudged.
     if (this.#isWithin(ARRIVAL_MS)) return
     for (const [id, ofTeller] of Map.groupBy(claims, ({ teller }) => teller.id)) {
+      // Whether the node has joined after the teller, and so has displaced it from some keys.
       const isLater = (node: NodeId): boolean => {
         if (node === self)
           return (
@@ -282,7 +288,10 @@ export class Inheritance {
     }
   }
 
-  /** Whether this node has met its first neighbour less than `ms` ago. */
+  /**
+   * Whether this node has met its first neighbour, or joined another cluster, less than `ms` ago.
+   * Also true while it has met none.
+   */
   #isWithin(ms: Millis): boolean {
     const metAt = this.#arrivedAt ?? this.#init.tenures.metAt
     return metAt === undefined || this.#init.now() - metAt < ms

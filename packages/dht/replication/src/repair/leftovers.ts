@@ -165,6 +165,9 @@ export class Leftovers {
 
   // ── finding candidates ──
 
+  /**
+   * The regions of which this node is not a home. For a leaving node that is the whole key space.
+   */
   #gaps(n: number): Region[] {
     if (this.#init.isVisitor()) return gapsBetween([])
     return this.#ranges === undefined ? [] : gapsBetween(this.#ranges.of(n))
@@ -235,8 +238,8 @@ export class Leftovers {
     return !isVisitor() && (handoff.hints.keeps(key) || leases.holds(key))
   }
 
-  // If some homes are down, the others are still given what they lack. The copy is dropped only
-  // when all homes have it, or it is obsolete.
+  // Steps 3 and 4. If some homes are down (`down` is their number), the others are still given what
+  // they lack. The copy is dropped only when all homes have it, or it is obsolete.
   #askHomes(
     candidate: Candidate,
     homes: readonly NodeId[],
@@ -248,6 +251,7 @@ export class Leftovers {
     replica.read(key, {
       refused: () => this.#done(candidate),
       onCopy: ({ record }) => {
+        // Since it was listed, the copy may have been dropped, or have changed its N.
         const isStillCandidate =
           (ownQuorum(record)?.n ?? this.#init.n) === n && !isEmptyRecord(record)
         if (!isStillCandidate) return this.#done(candidate)
@@ -259,6 +263,8 @@ export class Leftovers {
             return isCredible ? this.#confirmHomes(candidate, homes, record) : this.#done(candidate)
           }
           if (confirmation === 'no' || down > 0) return this.#done(candidate)
+          // Homes that should have the object deny it, so it was probably deleted. The copy is set
+          // aside for the operator.
           if (confirmation === 'unknown') return this.#confirmHomes(candidate, homes, record, true)
           // A leftover that no home has superseded is still of use: at the outsider, and while the
           // homes may not stay (step 4).
@@ -272,9 +278,9 @@ export class Leftovers {
     })
   }
 
-  // A node may have become a home while the others were asked. It has not vouched, so the copy
-  // stays until the next sweep. The copy also stays if the lookup took long: this process may have
-  // been paused, and the homes may have changed since.
+  // Step 5. A node may have become a home while the others were asked. It has not vouched, so the
+  // copy stays until the next sweep. The copy also stays if the lookup took long: this process may
+  // have been paused, and the homes may have changed since.
   #confirmHomes(
     candidate: Candidate,
     homes: readonly NodeId[],

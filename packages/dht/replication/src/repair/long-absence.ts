@@ -122,6 +122,7 @@ export class Absence {
     const { graceMs, resumed, remember } = this.#init
     const seenAt = this.#seenAt ?? wall
     this.#since ??= wall
+    // The node has not run for longer than the grace time.
     if (wall - seenAt > graceMs) this.#beginDoubt(seenAt, false)
     const heardAt = this.#heardAt ?? wall
     // The node has been cut off. A doubt that began at `heardAt` or later covers this silence
@@ -132,7 +133,9 @@ export class Absence {
     this.#seenAt = Math.max(seenAt, wall)
     const everyMs = this.#everyMs
     const nextWriteAt = this.#nextWriteAt ?? now
-    // The monotonic clock may stop while the machine sleeps. The wall clock then reveals the pause.
+    // A running node gets here at least once in each interval, for its uptime record. If a whole
+    // further interval has passed, it was paused. The monotonic clock may stop while the machine
+    // sleeps, and then only the wall clock reveals that.
     if (
       this.#nextWriteAt !== undefined &&
       (now > nextWriteAt + everyMs || wall > seenAt + 2 * everyMs)
@@ -234,6 +237,7 @@ export class Absence {
     return Math.min(UPTIME_EVERY_MS, Math.ceil(this.#init.graceMs / UPTIME_WRITES_PER_GRACE))
   }
 
+  /** Whether another node was heard within the last interval between uptime records. */
   hearsOthers(wall: Millis): boolean {
     return wall - (this.#heardAt ?? 0) <= this.#everyMs
   }
@@ -421,7 +425,9 @@ export class Quarantine {
       const isUnreachable = others.every(isDown)
       const knowsHomes = absence.knowsHomes(now())
       // A node that has just returned may not have met the homes yet. It serves the copy only while
-      // it hears from nobody, because it could otherwise pass it on.
+      // it hears from nobody, because it could otherwise pass it on. If no other home is up, the
+      // copy is used provisionally by a node that is still cut off, or if the homes are too few to
+      // supply WITNESSES.
       if (list.length <= 1 && absence.isInTouch && !knowsHomes) this.#refuse(key)
       else if (others.length === 0) this.#trust(key, copy, knowsHomes ? 'good' : 'provisional')
       else if (isUnreachable && (absence.isCutOff || others.length < WITNESSES))
@@ -430,6 +436,7 @@ export class Quarantine {
     })
   }
 
+  /** Asks the other homes, and applies the table above the class. */
   #ask(key: Key, copy: Copy, homes: readonly NodeId[]): void {
     const { n, replica, absence, counts, now, isDown } = this.#init
     const knowsHomes = absence.knowsHomes(now())
@@ -454,7 +461,10 @@ export class Quarantine {
         counts.add('disowned')
         return replica.setAside(key, copy)
       }
-      // A home that is up and silent may be a witness, which is just trying to fetch this copy.
+      // The silent homes need not be awaited if no home is a witness, all silent ones are down, and
+      // either a home knows the copy or the homes are too few to supply WITNESSES. A home that is
+      // up and silent is always awaited: it may be a witness that is just trying to fetch this
+      // copy.
       const isUncontested = witnesses === 0 && silent <= homes.filter(isDown).length
       const canSpareSilent = isUncontested && (isKnown || homes.length < WITNESSES)
       if (isComplete || canSpareSilent)
@@ -479,8 +489,9 @@ export class Quarantine {
 
   /**
    * How many witnesses suffice if all homes have answered. That is one, except in two cases. On an
-   * open network, a single witness may lie. And no node notices when all homes of an object with a
-   * smaller N go together (outages.ts).
+   * open network, a single witness may lie. And an object with a smaller N than the default may
+   * have lost all its homes together, which outages.ts does not notice. A home may then lack it
+   * although it was never deleted.
    */
   #fewestWitnesses(record: ObjectRecord): number {
     const { options, n } = this.#init

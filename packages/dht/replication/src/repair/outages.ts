@@ -248,6 +248,7 @@ export class Outages {
         ...this.#lost,
         ...this.#doubts.ofView(view, [...view.missing].sort()).spans
       ])
+      // Too many spans are replaced by a single one that covers them all.
       this.#lost =
         spans.length <= SPANS ? spans : [[(spans[0] as Span)[0], (spans.at(-1) as Span)[1]]]
     }

@@ -100,6 +100,7 @@ export function surveyHomes(
     (home) => !init.mayHaveMissed(home, hasWrite ? key : undefined, writtenAt)
   )
   const end = (): void => {
+    // The second condition at the top: if every witness may have missed the copy, none counts.
     const isUndelivered = witnesses.length > 0 && !witnesses.some((home) => reached.includes(home))
     const deniers = isUndelivered
       ? { witnesses: 0, latecomers: [] }
@@ -121,6 +122,7 @@ export function surveyHomes(
     })
 }
 
+/** Whether the home has seen the version with this dot, and no longer holds it. */
 function wasSuperseded({ context, siblings }: Known, dot: Dot): boolean {
   return covers(context, dot) && !siblings.some((sibling) => sameDot(sibling.dot, dot))
 }

@@ -75,7 +75,7 @@ export type Confirmation = 'no' | 'yes' | 'ahead'
 
 /**
  * The result of asking all homes. `obsolete`: no home needs the copy, not even one that is down.
- * `unknown`: the witnesses deny it.
+ * `unknown`: enough witnesses know none of its versions, so the object was probably deleted.
  */
 type Verdict = Confirmation | 'obsolete' | 'unknown'
 
@@ -129,6 +129,7 @@ export class Vouching {
     const askEach = (sendTo: SendTo): void => this.#askEach(homes, down, copy, sendTo, done)
     if (!isOld(record) || isPurgeable(record)) return askEach('all')
     surveyHomes(this.#init, { ...copy, homes }, ({ isKnown, superseding, witnesses, silent }) => {
+      // The table at the top. A silent home, or one that is down, might be a witness.
       const mayBeDeleted = witnesses + silent + down >= WITNESSES
       if (options.isOpenNetwork && superseding >= WITNESSES) done('obsolete')
       else if (isKnown) askEach('knowing')
@@ -152,8 +153,10 @@ export class Vouching {
     let ahead: NodeId | undefined
     const decide = (): void => {
       const hasToStay = down > 0 || answers.includes('no')
+      // An ageing copy that has to stay learns from the home that is ahead, in case it was deleted.
       if (hasToStay && ahead !== undefined && isAgeing(record, options.graceMs, wall()))
         return this.#learnFrom(ahead, key, done, () => done('no'))
+      // Only a refusal as late is an object: the version vector of that home.
       const late = answers.filter((one) => typeof one === 'object')
       const isLateForAll = late.length === homes.length + down
       if (isLateForAll) return this.#makeRival(key, record, late, done)
@@ -196,6 +199,10 @@ export class Vouching {
     replica.write(key, { insteadOf: record, edits, local: null }, { stored: done, refused: done })
   }
 
+  /**
+   * Asks one home to vouch. If it lacks versions, it is sent the copy as far as `sendTo` allows,
+   * and is then asked once more.
+   */
   #ask(home: NodeId, copy: HeldCopy, sendTo: SendTo, done: (answer: Answer) => void): void {
     const { key, record } = copy
     const { remote, isPurgeable } = this.#init
@@ -205,6 +212,7 @@ export class Vouching {
       const compare = (): void => {
         if (includes(known, record)) return vouches()
         if (isEmptyRecord(known) && isPurgeable(record)) return done('ahead')
+        // The home has just stored the copy and still lacks something, so it has pruned its vector.
         if (sendTo === 'none') return this.#learnFrom(home, key, done, () => done('yes'))
         if (sendTo === 'knowing' && isEmptyRecord(known)) return done('no')
         remote.write(home, { key, record }, Number.POSITIVE_INFINITY, {

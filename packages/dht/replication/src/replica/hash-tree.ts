@@ -92,6 +92,10 @@ export class HashTree {
     return { high: high >>> 0, low: low >>> 0, count }
   }
 
+  /**
+   * XORs the digest into the sum at each level on the way to the position, which adds it or takes
+   * it out again, and changes each count by `by`.
+   */
   #toggle(position: Bits64, digest: Bits64, by: 1 | -1): void {
     let group = 0
     for (let bits = LEVEL_BITS; ; bits += LEVEL_BITS) {
@@ -107,6 +111,7 @@ export class HashTree {
         group = this.#newGroup()
         slab[word + BELOW] = group
       }
+      // The last record below this node has gone, so the group below it is free.
       if (slab[word + COUNT] === 0) {
         slab[word + BELOW] = 0
         this.#unusedGroups.push(group)

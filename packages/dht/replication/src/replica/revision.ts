@@ -69,6 +69,7 @@ export function revise(
     if (!sameRecord(record, replacement)) record = replacement
     return { record, merged: record, dots: [], epoch }
   }
+  // Begins a new epoch if the next record has lost this node's own counter (see the top).
   const replaceRecord = (next: ObjectRecord): void => {
     const own = actorOf(actor, epoch)
     const lostCounter = record.context[own] !== undefined && next.context[own] === undefined

@@ -75,6 +75,7 @@ export class Roles {
     const shared = plansOf(self, n, ranges()?.of(n) ?? []).flatMap((plan) =>
       plan.peer === peer ? plan.regions : []
     )
+    // The intersection of the regions with those that both nodes are homes of.
     const allowed = regions.flatMap((region) =>
       shared.some((other) => contains(other, region))
         ? region

@@ -9,7 +9,7 @@
 //   unguarded   It finds no such version, like an import under a free key.
 //               Only a home merges it, once it has read the other homes.
 //   proved      It is not forged, and names the incarnation of one, like an update that a stand-in
-//               delivers. It is merged if the sender has ever stored, and it is not late.
+//               delivers. It is merged if the sender has ever stored copies, and it is not late.
 //   beside      It supersedes none, and adds an object of its own, like a put during a partition.
 //               It is merged as `unguarded`, if a partition can explain it.
 //   forged      It supersedes one without naming its incarnation, like a visitor's import over a
@@ -144,6 +144,7 @@ export class Senders {
   }
 
   up(node: NodeId): void {
+    // The first peer to come up ends the time since the start, in which this node knew nobody.
     if (this.#apartUntil === undefined) this.wasApart()
     if (this.#missed.peek(node) !== true) return
     this.#missed.set(node, false)
@@ -166,6 +167,7 @@ export class Senders {
     replica.read(key, {
       refused: decided,
       onCopy: ({ record: own }) => {
+        // A record that adds nothing is harmless.
         if (merge(own, record) === own) return decided()
         const isNew = addsInstance(own, record)
         const isProved = !isNew && judge(own, record, wall()) === 'proved'
@@ -299,12 +301,16 @@ export class Senders {
     return this.#missed.peek(from) !== undefined || (isEarly && record.siblings.length > 0)
   }
 
+  /**
+   * Whether the sender is neither on the key's list nor leaving, and was not its replica lately.
+   */
   #isFar({ from, key }: Offer, list: PreferenceList, n: number): boolean {
     const { standings, tenures } = this.#init
     if (list.includes(from) || standings.leaving.includes(from)) return false
     return !this.#hasStored(from) || tenures.isOver(from, key, n, () => false)
   }
 
+  /** Whether the node stores copies, or did before it became a visitor. */
   #hasStored(node: NodeId): boolean {
     return !this.#init.standings.isVisitor(node) || this.#init.tenures.wasHome(node)
   }

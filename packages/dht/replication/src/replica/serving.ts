@@ -147,6 +147,8 @@ export class Serving {
     const reader: Reader = {
       onCopy: ({ record }) =>
         roles.mayRead(from, key, record, (refusal) => {
+          // The reader may need less than the record: `same` if it has the same versions (`knows`),
+          // or `history` if it gets the values from another home (`brief`).
           const failure = isEmptyRecord(record) ? this.#whyUnconfirmed(key, background) : refusal
           if (failure !== undefined) this.#answer(from, { type: 'failed', id, failure })
           else if (replica.isFull) this.#answer(from, { type: 'record', id, record, full: true })

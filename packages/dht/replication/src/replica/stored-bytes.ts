@@ -141,6 +141,8 @@ export class StoredBytes {
 
   /** Reserves the room for a change that turns `before` into `after`, until `release`. */
   admit(change: Change, before: Copy, after: Copy): Growth | Failure {
+    // With `limitsCopies`, all that a copy from another node adds is counted, and charged to that
+    // peer. Otherwise only what the object's own event adds is.
     const isLimitedCopy = this.#options.limitsCopies === true && change.edits === undefined
     const growth = isLimitedCopy ? difference(before, after) : growthOf(change, before, after)
     const peer = isLimitedCopy ? change.from : undefined
@@ -168,6 +170,7 @@ export class StoredBytes {
     return failure
   }
 
+  /** Charges the growth to the peer, unless that exceeds its share (PEER_SHARE). */
   #charge(peer: NodeId, growth: Growth): Failure | undefined {
     const bytes = sumOf(growth)
     const used = this.total + this.#reserved.total

@@ -37,6 +37,8 @@ export function summarize(record: ObjectRecord, wall: Millis): CopySummary {
 
 /**
  * Whether the copy has a change that the watcher has not seen: a write, or the expiry of a version.
+ * An expiry leaves the version vector as it is, so it shows as equal vectors with different numbers
+ * of live versions.
  */
 export function isNewer({ context, versions }: CopySummary, seen: SeenVersions): boolean {
   if (!descends(seen.context, context)) return true

@@ -27,7 +27,7 @@ const ADVISERS = 10
 
 /**
  * The most homes in a `tell` notice. A notice is sent as a failure (../inheritance.ts), and each
- * detail of that is cut off after 4,096 characters.
+ * detail of that is cut off after 4,096 characters. A home takes up to ten digits and a space.
  */
 const TOLD_HOMES = 372
 
@@ -86,8 +86,9 @@ export class Advice {
   /** Whether the node may know more about the view's missing homes than this one. */
   #mayAdvise(word: Word, view: View): boolean {
     if (!this.#views.isDoubtful(view)) return false
-    // A node outside a complete view has come too late, and one that has stayed has seen the same
-    // as this node.
+    // An adviser that is not in the view helps only if the view is incomplete: a complete view has
+    // every node that was there, so the adviser came later. An adviser in the view helps only if
+    // the two were apart: one that has `stayed` has seen the same as this node.
     const fate = view.homes.get(word)
     return fate === undefined ? !view.isComplete : fate !== 'stayed'
   }

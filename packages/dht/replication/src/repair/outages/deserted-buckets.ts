@@ -36,6 +36,8 @@ export class DesertedBuckets {
 
   /** The neighbourhood has changed. @param own the first 32 bits of this node's position */
   update(own: Word): void {
+    // `present` is sorted nearest first, and a farther bucket has a lower number. So each bucket
+    // below `edgeOfCrowd` has more than CROWD nearer nodes, and is deserted if it has none itself.
     const beyondCrowd = this.#neighbourhood.present
       .slice(CROWD)
       .map(({ word }) => bucketOf(own, word))
