@@ -238,6 +238,7 @@ export class Objects {
 
     turn.read = object.record
     turn.list = object.list
+    // On an open network, the rights of a node that the operator has not named are limited.
     if (!mayExport(turn.options, turn.caller.id)) {
       turn.guard = this.#init.classGuard
       if (isStranger(turn.caller.id, this.#init, object)) turn.stranger = true
@@ -254,7 +255,7 @@ export class Objects {
     if (this.#holdsGate(turn)) return this.#advance(turn)
 
     // Quorum reads finish in any order, so a turn queues for the gate only after its predecessor
-    // has.
+    // has. A predecessor that has queued no longer has a list of `successors`.
     turn.phase = 'waiting'
     if (turn.predecessor?.successors === undefined) this.#queueForGate(turn)
     else turn.predecessor.successors.push(turn)
@@ -358,6 +359,7 @@ export class Objects {
   #onGateAcquired(turn: Turn): void {
     if (turn.phase === 'returning') return this.#handlerRuns.resume(turn)
     if (turn.predecessor?.hasFailed) return this.#fail(turn, OUT_OF_TURN)
+    // The turn reads only now that it has the gate (`readsAtGate`).
     if (turn.facts === undefined) return this.#read(turn, 'quorum')
 
     const { mailboxes, emit } = this.#parts

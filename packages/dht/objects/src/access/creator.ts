@@ -58,6 +58,10 @@ export function isCreator(asking: Asking, version: Sibling, all: readonly Siblin
   return all.some(({ code, owner = caller.id }) => code !== undefined && owner === caller.id)
 }
 
+/**
+ * A class with an owner's key needs that key's signature. Otherwise no handler's request counts.
+ * Any node does, except on an open network, where only the one that first deployed the class does.
+ */
 function isCreatorOfClass({ request, caller, options, target = {} }: Asking): boolean {
   if (target.owner !== undefined) return target.owner === claimOf(request)?.key
   return (
@@ -86,6 +90,7 @@ export function notCreator(
   }
   if (ownership !== undefined) {
     const key = claimOf(request)?.key
+    // The right key has signed, so `provesOwner` can only have refused the signature's age.
     if (key === holderOf(ownership)) return OUTDATED
     const why =
       key === undefined ? 'no key was given (ownerKey, --owned)' : `the given key is ${key}`

@@ -7,6 +7,9 @@
 //     adopts it. Handing it on only says who may adopt it.
 //   - Values are left to the handlers, and so are deletes if there is an onDelete. But no plain
 //     value may replace the object, or become its sibling.
+//
+// An ownership names the `key` that has signed the code, and perhaps another one to which it is
+// handed on (`handTo`). The holder (`holderOf`) is `handTo` if there is one, and otherwise `key`.
 
 import { defined, LruMap } from '@halley/basics'
 import {
@@ -67,6 +70,7 @@ export class Owners {
     })
   }
 
+  /** Whether the ownership's signature is valid for this object's key and code. */
   #isGenuine(objectKey: Key, { code, ownership }: Sibling): boolean {
     if (ownership === undefined || !code?.handlers.includes(OWNED_MARK)) return false
     const { key, signedAt, terms, signature } = ownership
@@ -140,6 +144,8 @@ export function needsAdoption({ version, successor }: Replaced): boolean {
   const former = version.ownership
   const present = successor.ownership
   if (titleOf(former) === titleOf(present) || areRelated(version, successor)) return false
+  // The same key has signed the new code later, and has at most changed whom it hands the object
+  // to.
   const wasStillOwner =
     former !== undefined && former.key === present?.key && former.signedAt < present.signedAt
   return !wasStillOwner
@@ -153,6 +159,7 @@ export function ownerMismatch({ request, live }: EventFacts): Failure | undefine
   const ownedBy = demandedOwner(request)
   if (ownedBy === undefined) return undefined
   const other = live.find(({ ownership }) => ownership?.key !== ownedBy)
+  // All versions have the demanded owner, or there are none and the request is not a put.
   if (other === undefined && (live.length > 0 || request.op !== 'put')) return undefined
   const { key: found, handTo } = other?.ownership ?? {}
   const what =

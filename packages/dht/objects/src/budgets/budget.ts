@@ -130,6 +130,7 @@ export class Budget {
     return this.#bucket.tokens
   }
 
+  /** Doubles the penalty if the bucket has run dry before within PENALTY_DECAY_MS (see the top). */
   #ranDry(now: Millis): void {
     const isRepeated = now < this.#easeAt
     this.#easeAt = now + PENALTY_DECAY_MS
@@ -138,8 +139,9 @@ export class Budget {
     if (isRepeated) this.#penalty = Math.min(MAX_PENALTY, 2 * this.#penalty)
   }
 
-  // If the clock was set back, the bucket neither gains nor loses, and a penalty does not last
-  // longer.
+  // Refills the bucket up to `now`. Each halving of the penalty on the way changes the rate from
+  // its own time on. If the clock was set back, the bucket neither gains nor loses, and a penalty
+  // does not last longer.
   #refill(now: Millis): void {
     const setBackMs = Math.max(0, this.#bucket.at - now)
     this.#easeAt -= setBackMs

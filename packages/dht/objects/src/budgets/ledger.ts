@@ -81,6 +81,9 @@ export class Ledger {
     return this.#inDebt.peek(name)?.budget.waitMs(now) ?? 0
   }
 
+  /**
+   * Files the account in the map that fits it, and notes if its debt has changed or was evicted.
+   */
   #store(name: string, account: Account, now: Millis): void {
     account.touchedAt = now
     const hadDebt = this.#inDebt.peek(name) !== undefined

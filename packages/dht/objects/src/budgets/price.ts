@@ -78,6 +78,7 @@ export function priceOf(
   outcome: Outcome,
   measured = outcome.micros ?? 0
 ): Price {
+  // These codes are free only without any steps, which shows that the handler has not begun.
   if (!outcome.ok && NEVER_RAN.has(outcome.failure.code) && outcome.usage.steps === NO_USAGE.steps)
     return FREE
   if (!outcome.ok && outcome.failure.code === 'WALL_CLOCK_EXCEEDED')

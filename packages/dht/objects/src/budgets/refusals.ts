@@ -65,6 +65,7 @@ export class Refusals {
    */
   cached(event: Event, now: Millis): Failure | undefined {
     const { request } = event
+    // A get of the source runs no handler, and so needs no budget.
     if (request.op === 'get' && request.source) return undefined
     const refusal = this.#recent.get(nameOf(kindOf(event), request.key))
     if (refusal === undefined || isOwnerWrite(event, refusal)) return undefined

@@ -83,6 +83,8 @@ export class Spending {
     this.#bytes = new Ledger(options.objectBytes)
     this.#ownerCpu = new Ledger(options.ownerCpuMs * MICROS_PER_MS)
     this.#ownerBytes = new Ledger(options.ownerBytes)
+    // The node's share, in microseconds: the size of its bucket, and its gain in each millisecond.
+    // At 50 %, that is 500,000 and 450 (see NODE_WINDOW_MS).
     const max = (options.handlerPercent / 100) * MICROS_PER_MS * NODE_BURST_MS
     const perMs = (max * (NODE_WINDOW_MS - NODE_BURST_MS)) / (NODE_BURST_MS * NODE_WINDOW_MS)
     this.#share = new Budget({ size: max, gain: perMs, everyMs: 1 }, 0, 'forgiving')
@@ -100,6 +102,8 @@ export class Spending {
   refusal(spender: Spender, trigger: Trigger, now: Millis, sender?: Spender): Failure | undefined {
     const { isTrusted, isOwnerWrite, isBackground } = trigger
     if (isTrusted) return isBackground ? this.shareRefusal(trigger, now) : undefined
+    // The sender's budgets are checked before the object's. If one is used up (`over`), only the
+    // owner's write may pass, and only if its reserve is ready, that is, `reserveWaitMs` is 0.
     const overSender = sender && this.#overspent(accountsOf(sender, trigger), now)
     const over = overSender
       ? { ...overSender, ...OF_SENDER }
@@ -272,6 +276,7 @@ export class Spending {
     }
   }
 
+  /** `#expectedMicros`, halved for each EXPECTED_HALF_LIFE_MS since it was set. */
   #expectedNow(now: Millis): number {
     return this.#expectedMicros * 2 ** (Math.min(0, this.#expectedAt - now) / EXPECTED_HALF_LIFE_MS)
   }

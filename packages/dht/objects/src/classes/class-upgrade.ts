@@ -84,6 +84,7 @@ export function nextUpgradeRun(
     former.failure.details?.source !== 'gone'
   )
     return ended(former, 0)
+  // Only the version's number changes.
   if (former?.ok && former.decision !== 'refuse' && formerCode && isSameCode(formerCode, code)) {
     // The state stays as it is, so the new code need not run at all.
     const { removed } = formerCode
@@ -92,6 +93,8 @@ export function nextUpgradeRun(
   if (trial === undefined) return { code, parts: TRIAL }
   if (!trial.ok) return ended(trial, 1)
 
+  // Both trials are over. Fields that `crdt.renamed` has renamed get their new names first
+  // (../events/renames.ts), so that the plan counts them neither as new nor as removed.
   const fields = classFieldsOf(trial.reply)
   const before = former?.ok
     ? { fields: classFieldsOf(former.reply), declaration: former.declaration }
@@ -106,6 +109,7 @@ export function nextUpgradeRun(
   // itself.
   if (fields === undefined)
     return upgrade === undefined ? { code, parts: { incoming } } : ended(upgrade, 2)
+  // The hidden progress of migrations is no field of the class, so the plan leaves it out.
   const { [MIGRATIONS_FIELD]: _, ...previous } = propertiesOf(renamed) ?? {}
   const { plan, removed } = planUpgrade(
     Object.keys(previous),

@@ -142,6 +142,7 @@ function createStep(facts: CallFacts, terms: InstanceTerms): Step {
     owner: caller.id,
     writtenAt: now
   }
+  // The new instance is stored only if its method has changed something, and not for a watcher.
   const isStored = called?.ok === true && hasSideEffects(called) && !isForWatcher(facts.request)
   if (isStored && terms.mode === 'call-existing') return { do: 'fail', failure: MAY_NOT_CREATE }
   // A version in `made` is written with the event, and supersedes these dots: here, those of
@@ -324,7 +325,8 @@ export function bypassFailure(facts: EventFacts): Failure | undefined {
   const { request, live, caller, target, stranger, guard } = facts
   const guarded = guard?.(request, live, caller.id, stranger === true)
   if (guarded !== undefined) return guarded
-  // A home may import a single object, and so force its deletion. It may do neither to an instance.
+  // On an open network (`guard`), a home may import a single object, and so may force its deletion.
+  // It may do neither to an instance, unless it is the creator of the class.
   if (request.op === 'delete' && request.force && guard !== undefined)
     if (live.some((version) => isInstance(version) && !isCreator(facts, version, live)))
       return NOT_AN_OPERATOR
@@ -333,6 +335,8 @@ export function bypassFailure(facts: EventFacts): Failure | undefined {
       code: 'CODE_INVALID',
       message: 'this is the code of an instance, which only a call can create'
     }
+  // Except in an import, a put may neither create an object under a free key of a class (`target`),
+  // nor bring code to an instance other than by a deploy.
   if (request.op === 'put' && request.restored === undefined) {
     if (target !== undefined && live.length === 0 && !request.update) return KEY_OF_A_CLASS
     if (request.code !== undefined && !deploys(request) && live.some(isInstance))

@@ -123,6 +123,7 @@ export function renamedFields(
   former: readonly string[],
   next: readonly string[]
 ): UpgradePlan['renamed'] {
+  // The fields that only the first list has, by their bare names.
   const only = (these: readonly string[], others: readonly string[]) =>
     new Map(these.filter((field) => !others.includes(field)).map((field) => [bare(field), field]))
   const gone = only(former, next)
@@ -218,6 +219,7 @@ export function planUpgrade(
     const oldName = isPresent
       ? field
       : (namesOf(field).find((name) => hadValues.has(name)) ?? field)
+    // The state still has the value under that earlier name, so it moves to the field.
     if (oldName !== field && stored.includes(oldName)) renamed.push([oldName, field])
     // Undefined if the field was never removed.
     const hadValue = hadValues.get(oldName)
@@ -233,8 +235,8 @@ export function planUpgrade(
     const isNew = hadValue === undefined && (!isOptional || wasDeclared === false)
     if (!isNew) continue
     if (goneSetters.includes(bare(field))) listIn(plan.converted, field)
-    // The Bloom filter of removed names has false positives, so the author has to decide, in
-    // onUpgrade.
+    // Stored code may have further removed names only in a Bloom filter. A match may be a false
+    // positive, so the field is listed as `lost`, and the author decides in onUpgrade.
     else if (mayHave(removed?.filter, field)) plan.lost.push(field)
     else plan.added.push(field)
   }

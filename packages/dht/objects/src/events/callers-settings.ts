@@ -13,6 +13,7 @@ import {
 import { type CommitStep, type EventFacts, propertiesOf, type Step } from '../steps/step.ts'
 import { areEqual } from './replication-choice.ts'
 
+/** `assignment` matches `.name =`, `.name ??=`, `.name ||=` and `.name &&=`, but not `.name ==`. */
 const SETTINGS = ['replication', 'source'].map((name) => ({
   name,
   bytes: Buffer.from(name),
@@ -57,6 +58,7 @@ export function refusedSetting(
   return undefined
 }
 
+/** Whether the data has a property with this name and value, at any depth. */
 function hasProperty(data: unknown, name: string, value: unknown): boolean {
   if (!isPlainObject(data) && !Array.isArray(data)) return false
   return Object.entries(data).some(

@@ -51,9 +51,12 @@ export function awaitingUpgrade({ rivalry }: EventFacts): readonly Replaced[] {
 /** The next step of `event`, preceded by the upgrades that are due. */
 export function withCatchUp(facts: EventFacts, event: (facts: EventFacts) => Step): Step {
   const { request, record, live } = facts
-  // A deploy or an import needs no upgrade, unless the key would look free without it.
+  // A deploy or an import needs no upgrade (`mayUpgrade`). But if it finds no live version, the
+  // upgrade may yield one, and the key must not be taken for free.
   const mayCreate = request.op === 'put' && live.length === 0
   if (record.siblings.length < 2 || !(mayUpgrade(request) || mayCreate)) return event(facts)
+  // `upgraded` has each new version with the dot that it replaces. `runs` counts the outcomes that
+  // the upgrades have used, and the event's own come after them.
   const upgraded = new Map<Sibling, readonly Dot[]>()
   const failures: Edit[] = []
   let runs = 0
@@ -162,6 +165,8 @@ function failureEdit({ version, successor }: Replaced, { code, message }: Failur
  */
 function withOtherVersions(facts: EventFacts, step: CommitStep, failures: readonly Edit[]): Step {
   const { request } = facts
+  // Three things are added to the step: the notes of failed upgrades, the `unstored` versions, and
+  // the dots of the `orphans`, which the event's own edits supersede too.
   const superseded = step.edits.flatMap(({ supersedes }) => supersedes)
   const untouched = decidingVersions(facts).filter(
     (one) => !dotsOf(facts, one).some((dot) => includesDot(superseded, dot))
@@ -171,7 +176,8 @@ function withOtherVersions(facts: EventFacts, step: CommitStep, failures: readon
   const dropsCode = endedSiblings(facts.record, facts.now).some(
     ({ code, dot }) => code !== undefined && includesDot(superseded, dot)
   )
-  // These versions have settings from a sibling that this event may tick or remove.
+  // An untouched version may have settings, such as timers, that are stored only in a sibling. If
+  // this event ticks or removes a sibling, such a version is stored with them first.
   const unstored =
     deletes || ticks || dropsCode ? untouched.filter((one) => isUnstored(facts, one)) : []
   const written = step.edits.flatMap(({ content }) => (content?.kind === 'value' ? content : []))

@@ -6,6 +6,9 @@
 //
 // A merge begins with the state that has the writes of all versions, so the object's onMerge has
 // only its own rules to add.
+//
+// `tracked` is the stored state with its bookkeeping, which travels beside the handler's plain
+// `state`. A merge is inexact if the types of the fields could not merge all concurrent changes.
 import {
   adjustedState,
   areSameBytes,
@@ -66,6 +69,7 @@ export function mergedStateParts(
   // Without `tracked`, such a merge fails in `withRecordedChanges`.
   if (merged === undefined) return { state: adjust(plainStateOf(last)) }
   const own = { state: merged.state, writtenAt: Math.max(...versions.map(clientTimeOf)) }
+  // What `adjust` changes is recorded in the bookkeeping. If that fails, the change is left out.
   const { plain } = splitState(merged.state)
   const adjusted = adjust(plain, declaration)
   const state =
@@ -106,6 +110,7 @@ function recorded(
   outcome: Succeeded
 ): EncodedValue {
   const { state, stateChanged, declaration: declared, written } = outcome
+  // Only a run that creates or upgrades the state reports the types of its fields.
   if (declared !== undefined) {
     const conformed = conformedState(declared, state)
     // The state of a load or an upgrade gets its bookkeeping once it is known which version it

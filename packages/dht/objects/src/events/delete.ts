@@ -52,6 +52,7 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
   const { context, force } = request
   if (force && facts.stranger && !live.every((version) => isCreator(facts, version, live)))
     return { do: 'fail', failure: NOT_AN_OPERATOR }
+  // The live versions that the context covers by the given test. Without a context, all of them.
   const covered = (isCovered: typeof hasSeen) =>
     live.filter(
       (sibling) =>
@@ -60,6 +61,8 @@ export function deleteStep(facts: EventFacts<DeleteRequest>): Step {
   // A version that only a tick has changed since the client's get counts as seen, because it must
   // not outlive the deletion.
   const seen = covered(knowsWritesOf)
+  // `own` leaves out outranked rivals, which have no say. The client must have seen at least one of
+  // these versions itself, and not only the write that a tick has continued.
   const own = seen.filter((sibling) => hasSay(facts, sibling))
   if (live.length > 0 && !covered(hasSeen).some((sibling) => own.includes(sibling))) {
     const message =

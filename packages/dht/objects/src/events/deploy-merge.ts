@@ -43,6 +43,9 @@ function mayLackRoom({ record, caller, isHalfFull }: EventFacts, edits: readonly
   )
 }
 
+/**
+ * The facts as if the deploy's edits had been stored: each upgraded version replaces its original.
+ */
 function withUpgraded(facts: EventFacts, edits: readonly Edit[]): EventFacts {
   const upgraded = new Map<Sibling, readonly Dot[]>()
   for (const { basis, content, supersedes } of edits)

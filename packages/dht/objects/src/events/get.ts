@@ -101,8 +101,9 @@ function invokeOnGet(facts: EventFacts<GetOrCall>, version: Sibling, code: Code)
 
 /**
  * A rival's change or reply may exceed a limit, which must not fail the object's get. So the
- * excessive changes are dropped. The replies are given up last, because a put with the context of
- * this get supersedes the rival, whether or not the client has seen it.
+ * changes of each rival that does not fit, even without those of the other rivals, are dropped. The
+ * rivals' replies are given up only if that is not enough, because a put with the context of this
+ * get supersedes the rival, whether or not the client has seen it.
  */
 function answerWithinLimits(
   facts: EventFacts<GetOrCall>,

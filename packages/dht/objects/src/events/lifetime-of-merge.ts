@@ -39,6 +39,7 @@ export function withLongestLifetime(
   const latest = Math.max(...members.map(end))
   const longest = members.filter((member) => end(member) === latest).map(lifetimeOf)
   const lifetime = longest.at(-1)
+  // The state stays as it is if it already has the lifetime of a member that lasts longest.
   const isLongest = longest.some((one) => areEqual(lifetimeOf({ state }), one))
   const properties = isLongest ? undefined : propertiesOf({ state })
   if (properties === undefined) return state
@@ -60,10 +61,13 @@ export function withChosenLifetime(
 ): Sibling {
   const chosen = withLifetimeOfMerge(merged, chosenEnd(facts, merged, members))
   if (!hasRival) return chosen
+  // With a rival, the chosen end applies only if it is later than the one that the merge has
+  // anyway.
   const isProlonged = latestExpiry([merged, chosen]) !== merged.expiresAt
   return isProlonged ? chosen : merged
 }
 
+/** The table at the top. Undefined means never. */
 function chosenEnd(
   facts: EventFacts,
   merged: Sibling,

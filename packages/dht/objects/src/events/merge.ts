@@ -226,8 +226,9 @@ function mergedVersion(facts: EventFacts, group: Group, outcome: Succeeded): Sib
 
 /**
  * Postpones a one-shot timer by the minimum delay if it is overdue in only some of the merged
- * versions. Several homes may be merging at once because of that timer. After the delay they take
- * turns again (replication/src/duties/timers.ts), so only one of them ticks.
+ * versions. Several homes may be merging at once because of that timer, and would all run it. The
+ * homes wait for each other from a timer's due time on (replication/src/duties/timers.ts), so with
+ * a new due time only one of them ticks.
  */
 function withRerunsDelayed({ now, options }: EventFacts, merged: Sibling, members: Group): Sibling {
   const isRerun = ({ name, due, every, on }: Timer): boolean =>

@@ -67,6 +67,11 @@ function mayChoose({ content }: Edit): boolean {
   return content?.code !== undefined && mayHaveChoice(content)
 }
 
+/**
+ * The edit with the quorum, the end and the timer `replicas` that its new state chooses. It is
+ * returned as it is if it has no code, comes from a merge or an import, or leaves the state
+ * unchanged.
+ */
 function editWithReplication(edit: Edit, facts: EventFacts): Edit {
   const { content } = edit
   if (content?.kind !== 'value' || !hasSay(facts, content)) return edit
@@ -109,6 +114,7 @@ function parentsOf({ born }: Content, { supersedes }: Edit, facts: EventFacts): 
   return hasRivals(facts) || replaced.some((one) => one.born === born) ? replaced : []
 }
 
+/** Whether the state is the very one that an onMerge of this event has left. */
 function isMerged({ state }: Content, facts: EventFacts): boolean {
   return mergeOutcomes(facts).some((outcome) => outcome.ok && outcome.state === state)
 }
@@ -158,8 +164,9 @@ function expiryOf(
   const end = endIfSetNow(lifetime, facts)
   const hasChosen = (version: Pick<Content, 'state'>): boolean =>
     areEqual(choiceOf(version)?.lifetime, lifetime)
-  // The handler may have begun with a merge of the parents, which keeps the lifetime of one, or
-  // with an upgrade, which may have chosen another.
+  // The lifetime is unchanged if the version that the handler began with (`before`) had it, and so
+  // had a stored parent. The two can differ: `before` may be a merge of the parents, which keeps
+  // the lifetime of one, or an upgrade, which may have chosen another.
   const before = basis?.version ?? parents.at(-1)
   const isSame =
     before !== undefined &&

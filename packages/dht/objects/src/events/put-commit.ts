@@ -40,7 +40,8 @@ export function newVersion(
   const { request, now } = facts
   const stored = decidingVersions(facts)
   const expiresAt = request.keeps === 'lifetime' ? latestExpiry(stored) : request.expiresAt
-  // An object keeps its quorum until a put names another.
+  // An object keeps its quorum until a put names another. `unnamed` lists those of n, r and w that
+  // the put has left out.
   const previous = stored.at(-1) ?? withoutOutranked(facts.record).siblings.at(-1)
   const [own, asked] = [previous?.quorum, request.quorum]
   const unnamed = facts.caller.unnamed ?? request.unnamed ?? []

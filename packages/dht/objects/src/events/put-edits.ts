@@ -47,6 +47,7 @@ export function editsOfUpdate(facts: EventFacts<PutRequest>, runs: readonly Upda
   // object has left them.
   const values = replacedValues(facts)
   if (values.length === 0) return edits
+  // If no onUpdate has changed anything, a version is written again just to supersede those values.
   const [first = rewriteUnchanged(facts, (runs.at(-1) as UpdateRun).version), ...others] = edits
   return [{ ...first, supersedes: [...first.supersedes, ...values] }, ...others]
 }

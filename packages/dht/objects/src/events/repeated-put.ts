@@ -45,6 +45,7 @@ export function repetitionRefusal(facts: EventFacts<PutRequest>): Failure | unde
   if (claim !== undefined && (claim.key !== ownership?.key || claim.handTo !== ownership.handTo))
     return OF_ANOTHER_CREATOR
   if (value !== undefined && !isCreator(facts, version, versions)) return OF_ANOTHER_CREATOR
+  // `initial` is a hash of the value and the user. A put with neither has nothing to compare.
   const { initial = version.initial } = initialOf(facts)
   if (initial !== version.initial) return OTHER_VALUE
   return undefined

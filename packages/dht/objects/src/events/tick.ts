@@ -267,7 +267,8 @@ function replicaStep(facts: EventFacts<TickRequest>): Step {
     answer: contextOnly
   }
   if (outcome?.ok === false) {
-    // The pause grows with the tick's delay, but never beyond the timer's interval.
+    // A replica keeps no count of failures. So the pause is as long as the tick is overdue, within
+    // the limits of `retryPauseMs`, and never longer than the timer's interval.
     const pauseMs = Math.min(retryPauseMs(now - due), timer.every ?? Number.POSITIVE_INFINITY)
     const withRetry = ticksAfter(facts, retryName(live, timer.name), Math.round(now + pauseMs))
     const failure = failureToKeep(version, tick, outcome.failure, now)

@@ -152,6 +152,7 @@ export function afterFailure(
   return withRetry({ due: Math.min(due, scheduled + every * (tick.missed + 1)), scheduled })
 }
 
+/** The pause before a retry, kept between RETRY_MS and LONGEST_RETRY_MS. */
 export function retryPauseMs(wantedMs: Millis): Millis {
   return Math.min(Math.max(wantedMs, RETRY_MS), LONGEST_RETRY_MS)
 }
@@ -231,7 +232,8 @@ export function sorted(timers: readonly Timer[]): Pick<Content, 'timers'> {
     : { timers: timers.toSorted((a, b) => (a.name < b.name ? -1 : 1)) }
 }
 
-// A timer with on: 'replica' gets no jitter here: each replica adds its own.
+// The timer that an action sets. Its jitter grows with `span`, which is its interval or its delay.
+// A repeating timer with on: 'replica' gets no jitter here: each replica adds its own.
 function timerOf(
   { name, after, at, every, on, isExact }: TimerAction & { type: 'set' },
   { key, now, options }: TimerFacts

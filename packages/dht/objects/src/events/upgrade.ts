@@ -36,6 +36,7 @@ export function upgrade(
   const isSameCode = former?.hash === code.hash
   const { limits, deployedLimits } = facts.options
   const { stateBytes } = (hasDeployedLimits(facts, code.source) && deployedLimits) || limits
+  // A plain value that gets code may be larger than a handler's state may be.
   const failure = former === undefined ? tooLargeForHandlers(plain, stateBytes) : undefined
   if (failure !== undefined) return { next: { do: 'fail', failure } }
   if (isClass(code) && !isSameCode) return classUpgrade(facts, version, code, at)

@@ -107,6 +107,7 @@ function isQuotedOrComment(source: string, index: number): boolean {
   const before = source.slice(Math.max(0, index - CALL_CHARACTERS), index)
   const line = before.slice(before.lastIndexOf('\n') + 1)
   if (line.length === CALL_CHARACTERS) return false
+  // If a string or a comment is still open, it swallows the `;` that is appended.
   const isOpenInLine = `${line};`.match(TOKEN)?.at(-1) !== ';'
   return isOpenInLine || before.lastIndexOf('/*') > before.lastIndexOf('*/')
 }

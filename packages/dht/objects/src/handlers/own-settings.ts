@@ -23,6 +23,7 @@ import { OBJECTS_DEFAULTS, type ObjectsOptions } from '../options.ts'
 import type { Waiting } from './calls.ts'
 import type { Invocation, Outcome, Succeeded } from './invocation.ts'
 
+/** For each failure of a handler, the limits that can cause it. */
 const LIMITS_BY_CODE = new Map<string, readonly (keyof ObjectLimits)[]>([
   ['INSTRUCTIONS_EXCEEDED', ['instructions']],
   ['MEMORY_EXCEEDED', ['memoryBytes']],
@@ -42,6 +43,10 @@ const OTHER_TUNING: Failure = {
   message: 'this node has its own tuning of calls or timers, and leaves the event to the next home'
 }
 
+/**
+ * Whether handlers may wait for less time than by default, or make fewer calls, at once or over
+ * time.
+ */
 function restrictsCalls(own: ObjectsOptions): boolean {
   const usual = OBJECTS_DEFAULTS
   const isLower = (budget: 'operations' | 'ownerOperations'): boolean =>

@@ -7,7 +7,7 @@ import type { Outcome } from '../handlers/invocation.ts'
 /**
  * The state to upgrade, with its progress restored if it was lost. An instance without the
  * migration timer has finished all migrations of its version. So it gets the progress of a new
- * instance.
+ * instance, in which they all count as finished.
  * @param trial the outcome of that version's constructor
  */
 export function stateToUpgrade(

@@ -232,6 +232,7 @@ const NAMED_STEPS = 2 ** 20
  * the reads themselves.
  */
 export function withReads(response: ClientResponse, { seen, usage }: Reading): ClientResponse {
+  // The reads are left out of a failure that may pass on a retry.
   const reads =
     seen.length === 0 || (!response.ok && retryOf(response.failure) !== 'no') ? {} : { reads: seen }
   if (response.ok) return { ...response, ...reads, usage: addUsage(response.usage, usage) }

@@ -178,7 +178,8 @@ export function packedLocal(
 ): { local?: Uint8Array | null } {
   if (local === undefined) return {}
   if (local === null) return { local }
-  // Timers look for their ticks under the key's object, even if a pin has selected its rival.
+  // The tag is the incarnation of the object that the key belongs to, even if a pin has selected an
+  // outranked rival for this event, because the timers look for their ticks under that tag.
   const outranked = outrankedIn(facts.record)
   const seniors = hasRivals(facts) ? present(facts).filter(({ born }) => !outranked.has(born)) : []
   const live = seniors.length > 0 ? seniors : facts.live

@@ -103,7 +103,11 @@ export function needsPermissionAnyway({ request, caller, live }: EventFacts): bo
   )
 }
 
-/** The next step of an event at its object. */
+/**
+ * The next step of an event at its object. For an always-writable object, read the calls from the
+ * inside out: versions that have missed a deploy are upgraded, the event decides, and its write
+ * gets the note of its request and, for a retry, a receipt.
+ */
 export function nextStep(facts: EventFacts, orderedRules: OrderedRules): Step {
   const step = isOrdered(facts.request.key)
     ? orderedRules.step(facts, replicatedStep)

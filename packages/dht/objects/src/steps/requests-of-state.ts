@@ -34,6 +34,7 @@ function noted(edit: Edit, facts: EventFacts): Edit {
   return { ...edit, content: { ...content, ...note } }
 }
 
+/** Whether the put replaces whatever is there, and has no condition on the versions. */
 function isBlind(request: PutRequest): boolean {
   const { match = '*', noneMatch } = request.conditions ?? {}
   return replacesUnseen(request) && match === '*' && noneMatch === undefined

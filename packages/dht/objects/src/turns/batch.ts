@@ -121,7 +121,9 @@ export class Batch implements TurnBatch {
    */
   take(turn: Turn, { event }: Invocation): LaterOutcome | undefined {
     const members = this.#members
-    // A member may have ended without asking, for example because its budget was used up.
+    // Advances to this turn, past the earlier members that have left the object as the sandbox
+    // assumed. One may have ended without taking its outcome, for example because its budget was
+    // used up.
     while (
       this.#at < members.length &&
       members[this.#at]?.turn !== turn &&

@@ -66,6 +66,8 @@ export class Commits {
     turn.commit = commit
     if (commit === undefined) return this.#endWithoutWrite(turn, step)
     turn.answer = step.answer
+    // The changes cannot join the shared commit that is gathering. That is written first, and this
+    // turn runs again afterwards.
     if (this.#sharedCommits.excludes(turn, commit))
       return this.#sharedCommits.flush(commit.key, turn)
 
@@ -87,6 +89,8 @@ export class Commits {
 
   #lacksPermission(turn: Turn, { edits }: Commit): boolean {
     if (turn.permitted === true) return false
+    // A request from the backlog of a pause may be one that its client has given up. So its write
+    // needs permission even if it is safe to repeat.
     const isClientWrite = edits.length > 0 && !isBackground(turn.request)
     const mayPredatePause = turn.receivedAt < this.#parts.pauses.resumedAt + BACKLOG_MS
     return (isClientWrite && mayPredatePause) || needsPermission(turn.facts as EventFacts, edits)

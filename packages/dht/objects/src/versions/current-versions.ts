@@ -35,6 +35,7 @@ export function selectCurrent(
   const { request } = event
   const unverified = correctForClockRollback(liveSiblings(record, now), now)
   if (record.siblings.length < 2) return { live: owners.verified(request.key, unverified) }
+  // Live and ended versions are verified together, because one may get its ownership from another.
   const verified = owners.verified(request.key, [...unverified, ...endedSiblings(record, now)])
   const alive = verified.slice(0, unverified.length)
   const ended = verified.slice(alive.length)
@@ -47,11 +48,15 @@ export function selectCurrent(
   if (byCode.current.length === alive.length && live.length === selected.live.length)
     return selected
 
+  // `losers` are the outranked incarnations of the record. If the request has selected one of them
+  // (`isForRival`), that one decides, and `outranked` is empty for this event.
   const losers = event.options.isOpenNetwork ? outrankedIn(record) : new Set<string>()
   const outranked = selected.rivalry?.outranked ?? losers
   const deciding = live.filter(({ born }) => !outranked.has(born))
   const isForRival = deciding.some(({ born }) => losers.has(born))
-  // Of the versions with replaced code, keep those that this event is to upgrade.
+  // Of the versions with replaced code, keep those that this event is to upgrade. If the new code
+  // is only in an ended version (rule 2), that is any but a rival's, unless the event is for a
+  // rival.
   const replaced = byCode.replaced.filter(({ version, successor }) => {
     if (ended.includes(successor)) return !isForRival && !losers.has(version.born)
     // An outranked predecessor takes no part in most events, so only a merge upgrades it.

@@ -9,6 +9,8 @@ import { hasSay, withInheritedIdentity } from './rivals.ts'
 export function withDistinctVersions<Facts extends EventFacts>(facts: Facts): Facts {
   const made = new Map<Sibling, readonly Dot[]>()
   const standsFor = new Map<Dot, readonly Dot[]>()
+  // In each group of equal versions (`members`), one (`host`) stands for all. It is combined with
+  // those of the others that are no outranked rivals.
   const live = groupByState(facts.live).map(({ host, members }) => {
     const combined = combine({
       host,

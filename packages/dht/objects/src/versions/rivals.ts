@@ -71,6 +71,9 @@ export function select(event: Event, record: ObjectRecord, alive: readonly Sibli
   if (event.options.isOpenNetwork !== true || !hasSeveralIncarnations(record))
     return { live: alive }
   const [losers, isWanted] = [outrankedIn(record), wantedBy(event.request)]
+  // `own` are the versions that decide the event, and `rivals` the outranked ones. A request that
+  // names an object selects it as `own`, even from among the rivals, and sees only the rivals that
+  // fit the name too.
   let own = alive.filter(({ born }) => !losers.has(born))
   let rivals = alive.filter(({ born }) => losers.has(born))
   if (isWanted !== undefined) {
@@ -168,6 +171,7 @@ export function present({ live, rivalry }: Selection): readonly Sibling[] {
   return rivalry === undefined ? live : [...rivalry.passedOver, ...live]
 }
 
+/** Whether the key has versions with code of more than one incarnation, on an open network. */
 export function hasRivals(facts: Versions): boolean {
   const versions = present(facts)
   if (versions.length < 2 || facts.options.isOpenNetwork !== true) return false
@@ -198,6 +202,8 @@ export function ignoredRefusers(
   const isObjection = (outcome: Outcome | undefined): boolean =>
     outcome !== undefined && (!outcome.ok || outcome.decision === 'refuse')
   const objecting = versions.filter((_, at) => isObjection(outcomes[at]))
+  // An objection by a version that has a say is final once all such versions have objected, or if
+  // the node itself has failed. Only then does it end the event.
   const isFinal =
     outcomes.some((one) => !one.ok && NOT_THE_HANDLERS_FAULT.has(one.failure.code)) ||
     versions.every((version) => !hasSay(facts, version) || isAmong(objecting, version))
