@@ -17,6 +17,9 @@
 //   buffered for it here.
 // - Network failures are retried. A client is notified of a lasting failure, and gets the state
 //   when it is available again.
+//
+// A round checks the resting watchers of one object. A rider is a watcher that is answered by the
+// get of another one with the same view.
 
 import { type Cancel, Counts, type Deadline, Deadlines, type Millis } from '@halley/basics'
 import {
@@ -154,7 +157,10 @@ const LINGER_MS = 10_000
 /** A client is notified of a network failure that lasts for longer than this. */
 const FAILING_MS = 5_000
 
-/** The ids of gets for watchers. Those of handlers' calls count down from -1. */
+/**
+ * The ids of gets for watchers count up from here. That keeps them apart from those of clients,
+ * which are positive, and those of handlers' calls, which count down from -1.
+ */
 const FIRST_ID = -(2 ** 52)
 
 export class Watchers {
@@ -217,6 +223,7 @@ export class Watchers {
     this.#remove(watcher)
     const watched = this.#keys.get(watcher.request.key)
     watched?.resting.delete(watcher)
+    // A watcher with riders stays behind, because its get is also theirs.
     if (watcher.riders.length === 0) watched?.behind.delete(watcher)
     if (watched !== undefined) this.#lingerIfIdle(watched)
   }
@@ -458,6 +465,7 @@ function withoutAddress({ address: _, ...caller }: Caller): Caller {
   return caller
 }
 
+/** How many versions have replied, not counting an instance that exists only for this get. */
 function storedVersions(response: ClientResponse): number {
   const replies = response.ok && response.op === 'get' ? response.replies : []
   return replies.filter(({ dot }) => !sameDot(dot, UNSTORED)).length

@@ -49,6 +49,7 @@ export function compareDistance(target: Uint8Array, a: Uint8Array, b: Uint8Array
 export function sharedPrefixBits(a: Uint8Array, b: Uint8Array): number {
   for (let index = 0; index < a.length; index++) {
     const difference = a[index]! ^ b[index]!
+    // `clz32` counts the leading zeros of 32 bits, of which a byte leaves the first 24 empty.
     if (difference !== 0) return index * 8 + Math.clz32(difference) - 24
   }
   return a.length * 8
@@ -70,6 +71,7 @@ export function nearestTo<T>(
   for (const item of items) {
     const position = positionOf(item)
     const distance = roughDistance(target, position)
+    // Insertion sort: farther items move back one place, and the last falls off a full list.
     let at = found.length
     for (; at > 0; at--) {
       const order =

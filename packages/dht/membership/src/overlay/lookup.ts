@@ -164,12 +164,14 @@ export class Lookup<Id> {
       probes: 0
     }))
     for (const id of init.seeds) this.#hear(id, 0)
+    // The seeds are dealt out to the paths in turn, the nearest first.
     for (const [at, seed] of this.#candidates.entries()) seed.heardBy = 1 << (at % init.paths)
   }
 
   /** The nodes to ask now. To be called at the start and after each input, until `isOver`. */
   next(): Id[] {
     const toAsk: Id[] = []
+    // Asks those of the candidates that are new, within the path's limit of requests.
     const pursue = (path: Path, candidates: readonly Candidate<Id>[]): void => {
       for (const candidate of candidates) {
         if (candidate.state === 'new' && path.requests < REQUESTS_PER_PATH * this.#init.k) {
@@ -329,8 +331,8 @@ export class Lookup<Id> {
   }
 
   /**
-   * The candidates whose answers the path needs next. Empty if the path has arrived: its nearest
-   * candidate has answered.
+   * The candidates whose answers the path needs next. These are its nearest ones: one, and one more
+   * for each setback, up to α. Empty if the path has arrived: its nearest candidate has answered.
    */
   #headsOf(path: Path): Candidate<Id>[] {
     const heads: Candidate<Id>[] = []
@@ -398,8 +400,9 @@ export class Lookup<Id> {
     const { k } = this.#init
     const last = this.#candidates[k - 1]
     if (last === undefined) return undefined
-    // An honest home within this radius may omit nodes beyond it: for that home they all share one
-    // bucket, which may be full.
+    // `radius` is the largest power of two within the distance of the k-th candidate. An honest
+    // home inside it may omit nodes beyond it: for that home they all share one bucket, which may
+    // be full. Such omissions do not count.
     const radius = 2 ** Math.floor(Math.log2(last.distance))
     const homes = this.#candidates
       .slice(0, k)

@@ -281,6 +281,8 @@ export class Overlay {
   withSilent(key: string, list: readonly NodeId[]): NodeId[] {
     const { roster, positionOf, options, now } = this.#init
     const { position } = targetOf(key)
+    // The longest that a silent neighbour goes unasked: a pause between two checks, after the time
+    // for which an outsider is not asked again.
     const since = now() - CHECK_MS.most - OUTSIDER_REFRESHES * options.refreshMs
     const all = [...list]
     for (const id of roster.silent.keys()) {
@@ -370,7 +372,10 @@ export class Overlay {
     return this.#init.roster.nearest(this.#own.position, this.#init.options.k).join()
   }
 
-  /** Whether the position lies among the k nearest neighbours. */
+  /**
+   * Whether the position lies among the k nearest neighbours: at most k homes share more leading
+   * bits with this node than the position does.
+   */
   #isNear(position: Uint8Array): boolean {
     const { roster, options } = this.#init
     const own = this.#own.position
@@ -499,6 +504,7 @@ export class Overlay {
         for (const id of toAsk) lookup.late(id)
         advance()
       })
+      // Once any node has answered, the other first contacts get only the usual timeout.
       if (isFirstContact)
         after(options.askTimeoutMs, () => {
           if (this.#isAnswered) for (const id of toAsk) lookup.failed(id)

@@ -175,6 +175,7 @@ export class Roster {
   /** Like `reached`, for a node that has answered without a connection. */
   sighted(id: NodeId, addresses: readonly string[], nowMs: number, source?: Holder): boolean {
     const before = this.#peers.get(id)
+    // Nothing has changed but the time, so `onChanged` is not called.
     if (before?.hasParted && !before.connected && before.addresses.join() === addresses.join()) {
       before.lastSeenMs = nowMs
       return false

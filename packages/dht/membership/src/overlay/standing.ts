@@ -354,6 +354,7 @@ export class Standing {
     const { self, now } = this.#init
     const own = neighbours.find(({ id }) => id === self)
     if (own === undefined) return true
+    // A home that this node did not know yet, and that has not said that it is empty.
     const holds = (one: Neighbour): boolean =>
       one !== own && one.metAs !== 'empty' && !this.isHome(one.id)
     if (now() <= (this.#metHomesAt ?? now()) + ARRIVAL_MS) return neighbours.some(holds)
@@ -421,6 +422,7 @@ export class Standing {
     // A node that was cut off gets its homes back one by one. The shortage starts again with the
     // first of them, so that the others have time to return.
     if (this.#isCutOff && homes > 0) this.#shortSince = undefined
+    // This node is cut off if no home is up and at least N are down, and stays so until one is up.
     // Homes that have left gracefully do not count as down. They need a successor, so this node is
     // not cut off then.
     this.#isCutOff =
@@ -478,7 +480,8 @@ export class Standing {
      */
     const isAwaited =
       now < succeededAt + INTRODUCTION_MS || (!hasSuccessor && this.#candidates.size > 0)
-    // When all nodes stop together, nobody is left to take anything.
+    // The handover continues while something is left and another home is up. When all nodes stop
+    // together, nobody is left to take anything.
     if (!isOverdue && (isAwaited || (left > 0 && homes > 0))) return
     this.#handover = undefined
     const { self, isDown, emit } = this.#init
@@ -488,6 +491,7 @@ export class Standing {
       ...this.#leaving.keys()
     ].filter((node) => node !== self && !isDown(node) && !this.#neighbours.get(node)?.isOnlySighted)
     if (left === 0) emit({ type: 'farewell', nodes: others })
+    // After a mere stop without N other homes, what is left is not reported.
     emit({ type: 'placement.left', left: hasSuccessor || handover.isForGood ? left : 0 })
   }
 
@@ -533,8 +537,9 @@ export class Standing {
     // The share of the probation that was left when the shortage began scales the wait, from
     // `least` to `most`.
     const remaining = (endsAt - shortSince) / this.#init.options.probationMs
-    // Homes that a new node has heard of, but not reached, may just be busy with a crowd. The whole
-    // crowd would then skip its probation.
+    // Homes that a new node has heard of, but not reached, may just be busy with many newcomers.
+    // All of those would see a shortage, and skip their probation. So such a node waits at least
+    // MEETING_MS from its first contact.
     const mayBeSlow = this.#unmet >= this.#init.options.quorum.w && this.#leaving.size === 0
     const joinedAt =
       mayBeSlow && this.#metHomesAt !== undefined ? this.#metHomesAt + MEETING_MS : shortSince

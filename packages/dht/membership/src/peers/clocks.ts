@@ -191,6 +191,7 @@ export class PeerClocks {
     if (this.#agreedOffset !== undefined) return ahead
     const offsets = [...this.samples.values()].map(offsetOf).sort((a, b) => a - b)
     const own = this.#ownOffset
+    // The two middle offsets, which are the same one if their number is odd.
     const [lower = own, upper = own] = [
       offsets[(offsets.length - 1) >> 1],
       offsets[offsets.length >> 1]
@@ -250,6 +251,8 @@ export class PeerClocks {
 
   /** Makes this offset the one to fall back on without a majority, and ends any doubt. */
   #trust(offset: Millis): void {
+    // A step from one trusted offset to the next is a leap. The first peer's offset, which has
+    // FIRST_DOUBT_MS, was never confirmed, so a step from that is none.
     if (this.#holdover?.forMs === DOUBT_MS)
       this.#leaptMs += Math.max(0, skew(offset, this.#holdover.offset))
     this.#holdover = { offset, forMs: DOUBT_MS }
@@ -291,7 +294,9 @@ export class PeerClocks {
 
   /**
    * The latest offset that most nodes have certainly reached, and the earliest that most have not
-   * passed. Only peers vote.
+   * passed. Only peers vote. A peer read its clock between `askedAt` and `heardAt`, so its offset
+   * is at least `wall - heardAt`, and at most `wall - askedAt`. The upper bounds are negated, so
+   * that one function finds both results.
    */
   #majorityBounds() {
     const samples = [...this.#peerOffsets.keys()].flatMap((peer) => this.samples.get(peer) ?? [])

@@ -94,6 +94,9 @@ export class Coordinates {
     this.#samples++
     this.#rounded = undefined
     const rtt = Math.max(rttMs, MIN_SAMPLE)
+    // `away` points from the peer to this node, and `expected` is the predicted round trip.
+    // `weight` is near 1 if this node is much less certain than the peer, and near 0 in the
+    // opposite case.
     const away = this.#vector.map((own, at) => own - (peer.vector[at] as number))
     const flat = Math.sqrt(away.reduce((sum, part) => sum + part * part, 0))
     const expected = flat + this.#height + peer.height

@@ -104,6 +104,7 @@ export class QuorumVote {
     isHome: boolean
   ): { readonly winner: QuorumSettings; readonly isAgreed: boolean } {
     const own = this.#own
+    // The own vote of a node that is no home sorts last, so that it wins no tie.
     const isLast = (vote: Vote): number => Number(vote === own && !isHome)
     const votes = [own, ...others]
       .filter(({ quorum }) => quorum !== undefined && needed(quorum) <= others.length + 1)

@@ -154,6 +154,7 @@ export class Tenures {
     if (stay === undefined && went !== undefined && !wentWithinGrace) return true
     const isAwayOrJustBack = now - (stay?.since ?? now) < TRANSITION_MS
     const judgedAt = wentWithinGrace && isAwayOrJustBack ? went.at : now
+    // A node that was never seen as a home has no word, and counts as farther than all others.
     const distanceOf = (word: number | undefined): number =>
       word === undefined ? Number.POSITIVE_INFINITY : (word ^ positionOf(key).high) >>> 0
     const distance = distanceOf((stay ?? went)?.word)

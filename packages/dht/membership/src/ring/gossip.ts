@@ -119,6 +119,8 @@ export class Gossip {
   tick(now: Millis): void {
     if (this.#dueAt === undefined || now < this.#dueAt) return
     const { options, prng } = this.#init
+    // An early round stops waiting for the last partner. A regular one asks those partners again,
+    // unless they have turned out to be members.
     if (!this.#isEarly) {
       for (const peer of this.#overtaken) if (!this.#isJoined(peer)) this.#unasked.add(peer)
       this.#overtaken.clear()

@@ -463,7 +463,7 @@ export class Quarantine {
       }
       // The silent homes need not be awaited if no home is a witness, all silent ones are down, and
       // either a home knows the copy or the homes are too few to supply WITNESSES. A home that is
-      // up and silent is always awaited: it may be a witness that is just trying to fetch this
+      // up and silent is not spared: it may be a witness that is just trying to fetch this
       // copy.
       const isUncontested = witnesses === 0 && silent <= homes.filter(isDown).length
       const canSpareSilent = isUncontested && (isKnown || homes.length < WITNESSES)

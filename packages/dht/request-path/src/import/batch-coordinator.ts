@@ -120,7 +120,8 @@ export class BatchCoordinator {
     values.forEach(({ key, record }, at) => {
       replication.nodesOf(key, now(), (list) => {
         const turn = nextTurn()
-        // Requests with conditions meet at the lock of the first node that is up.
+        // A request with conditions takes the lock of the first node that is up
+        // (../request/locks.ts). So only that node's lock keeps such requests out.
         const isFirst = list.find((node) => !isDown(node)) === self
         if (isFirst && isPlainImport(key, record) && locks.acquireAlone(turn, key)) {
           const entry = { key, record, turn, list, batch, at }

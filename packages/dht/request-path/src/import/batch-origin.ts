@@ -51,10 +51,13 @@ interface Import {
   readonly until: Millis
 }
 
-/** No more imports are in batches at a time. */
+/** The most imports that are in batches at a time. */
 const IN_BATCHES = 1_024
 
-/** No more are ordinary requests at a time. A node that has just started admits these. */
+/**
+ * The most imports that are ordinary requests at a time. That is below the admission limit with
+ * which a node starts by default (../request/admission.ts).
+ */
 const ALONE = 128
 
 const WAITED_TOO_LONG: Failure = {
@@ -87,6 +90,7 @@ export class BatchOrigin {
   add(id: number, request: ImportRequest, caller: Caller): void {
     const { key, restored: record, conditions } = request
     const until = this.#init.now() + this.#init.options.requestTimeoutMs
+    // A batch stores only under free keys, whereas `match` demands an existing object.
     const mayCreate = conditions?.match === undefined && isPlainImport(key, record)
     const queue = mayCreate ? this.#arrived : this.#waiting
     queue.push({ id, key, record, request, caller, until })
@@ -135,6 +139,7 @@ export class BatchOrigin {
       })
   }
 
+  /** If there is no coordinator, or it takes no batches, the imports become ordinary requests. */
   #deliver(node: NodeId | undefined, imports: readonly Import[]): void {
     const { self, replication, coordinator } = this.#init
     if (node === self) coordinator.fromClient(imports, (all) => this.#settle(node, imports, all))

@@ -104,6 +104,7 @@ export class Admission {
    */
   begin(id: number, from: string, now: Millis): Failure | undefined {
     const ofOrigin = this.#byOrigin.of(from)
+    // The origins include this one. If it stays within an equal share, it may overdraw the limit.
     const origins = this.#byOrigin.counts.size + (ofOrigin === 0 ? 1 : 0)
     const limit =
       ofOrigin + 1 <= this.#allowed / origins ? OVERDRAFT * this.#allowed : this.#allowed
@@ -157,6 +158,8 @@ export class Admission {
     if (median > targetMs)
       this.#allowed = Math.max(requestsAtLeast, Math.floor(this.#allowed * 0.75))
     else if (median < targetMs / 2) {
+      // How many requests the node answers within the target, at its rate since the last
+      // adjustment.
       const proven = Math.floor((this.#answered * targetMs) / (now - this.#adjustedAt))
       const raised = isUsed ? Math.ceil(this.#allowed * 1.25) : this.#allowed
       this.#allowed = Math.min(requestsAtMost, Math.max(raised, proven))

@@ -146,6 +146,8 @@ export class Coordinator {
         objects.arrive(turn, request, caller, init.now())
       },
       answer: (turn, response) => {
+        // An answer from memory must not become a decline. OUT_OF_TURN may, because nothing has
+        // run.
         if (response.ok || response.failure !== OUT_OF_TURN) this.#note(turn, 'recalled')
         this.respond(turn, response)
       },
@@ -267,6 +269,7 @@ export class Coordinator {
 
   #run(turn: number, request: ClientRequest, caller: Caller, after?: number): void {
     const { objects, limits, now } = this.#init
+    // A node with the same limits has declined the request already.
     if (caller.declined === limits) return this.respond(turn, { ok: false, failure: SAME_LIMITS })
     // If this node gets no lock, `decider` names the node that should coordinate instead.
     const arrive = (decider?: NodeId): void => {
@@ -275,6 +278,8 @@ export class Coordinator {
       this.permissions.running(turn)
       objects.arrive(turn, request, caller, now(), after, this.#turns.get(turn)?.receivedAt)
     }
+    // A request with conditions, or one that another node has declined, also borrows the lock of
+    // the key's first node (locks.ts). One that can have no effect needs no lock.
     if (conditionsOf(request) !== undefined)
       this.locks.acquire(turn, request.key, 'conditions', arrive)
     else if ('alone' in request || !mayTakeEffect(request)) arrive()
@@ -415,7 +420,8 @@ export class Coordinator {
     // A store that the disk has refused may still be there after a crash.
     const mayAppear = open.effect === 'write' && outcome.failure.code === 'STORAGE_FAILED'
     const told = mayAppear ? withUnknownOutcome(response.failure) : response.failure
-    // The next node may remember the answer to a retry that is in doubt here.
+    // `cause` decides whether the failure becomes a decline. A retry that is in doubt here is
+    // declined for that reason, because the next node may remember its answer.
     const cause = told === OUTCOME_UNKNOWN ? told : outcome.failure
     return { ok: false, failure: this.#marked(open.request, cause, told, cleared) }
   }

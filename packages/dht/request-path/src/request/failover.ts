@@ -93,8 +93,9 @@ export class Failover {
       return { do: 'ask next' }
     }
 
-    // A doubt about a first attempt means that its own retry has overtaken it. Such an attempt must
-    // not go on to a node that might miss the retry's receipt.
+    // A doubt about a first attempt (only a retry has an `elapsedMs` above 0) means that its own
+    // retry has overtaken it. Such an attempt must not go on to a node that might miss the retry's
+    // receipt.
     if (isDoubt(failure) && !route.caller.attempt?.elapsedMs) return refuse(route, failure)
     if (cleared !== undefined) failures.cleared = [...failures.cleared, [by, cleared]]
     // A node in doubt that has not cleared the retry (receipts.ts) may have run an attempt. So even
@@ -138,15 +139,19 @@ export class Failover {
   #declined(route: Route, by: NodeId, failure: Failure, mark: string): Decision {
     const { failures } = route
     const { self, limits, options } = this.#init
+    // The most telling refusal is kept for the client. Once any node has been in doubt, that
+    // refusal says that the outcome is unknown.
     const mayHaveTakenEffect = isDoubt(failure) || failures.refusal?.details?.outcome !== undefined
     if (tellsMore(failure, failures.refusal)) failures.refusal = failure
     if (mayHaveTakenEffect) failures.refusal &&= withUnknownOutcome(failures.refusal)
+    // The mark of a limit is not overwritten by later trouble, so the next node can still compare
+    // it.
     if (mark !== TROUBLE || failures.declineMark === undefined) failures.declineMark = mark
     failures.declines++
 
     const refusal = failures.refusal ?? this.#unreachable(route)
-    // Fallbacks are asked too if one of them may have higher limits, or may remember the earlier
-    // attempt.
+    // Usually the origin gives up after N declines, or 2 if N is 1. It asks as many fallbacks too
+    // if one of them may have higher limits, or may remember the earlier attempt.
     const homes = Math.max(2, options.quorum.n)
     const maxDeclines = isLimit(refusal) || mayHaveTakenEffect ? 2 * homes : homes
     // Another node with the same limits as this one has refused. The nodes are then taken to be

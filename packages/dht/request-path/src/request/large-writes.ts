@@ -54,6 +54,7 @@ export class LargeWrites {
 
   #beginNext(): void {
     for (const [id, { bytes, begin }] of this.#queue) {
+      // A value above the limit may still run alone.
       if (this.#runningBytes > 0 && this.#runningBytes + bytes > RUNNING_BYTES) return
       this.#queue.delete(id)
       this.#queuedBytes -= bytes

@@ -2,8 +2,9 @@
 // same time. Each node has a lock for each key, and can lend it to a peer. One node holds a lock at
 // a time, for any number of its turns (executions of events).
 //
-//   - A coordinator holds its own lock during every turn that may write. A batch of imports does
-//     not pass the object's gate, so it shares its locks with no turn.
+//   - A coordinator holds its own lock during every turn that may write. Its turns can share the
+//     lock, because the objects core runs them one at a time. A batch of imports does not
+//     queue there, so it shares its locks with no turn.
 //   - If the request has conditions, or another node has refused it, the coordinator first borrows
 //     the lock of the first node of the key's list that is up. So that node still orders these
 //     requests, although it does not serve them.
@@ -291,6 +292,7 @@ export class Locks {
       }
       this.#locks.set(key, lock)
     }
+    // The holder's further claims share the lock, unless another claim is waiting for it.
     const mayShare = lock.holder === claim.node && !lock.isExclusive && lock.waiting.length === 0
     if (mayShare) return this.#grant(lock, [claim])
     lock.waiting.push(claim)

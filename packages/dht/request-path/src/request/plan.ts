@@ -161,7 +161,10 @@ export function plan(
   return isSample ? { via: 'forwarded', to, isCheckable: true } : { via: 'short', to }
 }
 
-/** Whether an origin that is not among the homes may ask them for their copies. */
+/**
+ * Whether an origin that is not among the homes may ask them for their copies. It may not on an
+ * open network, or if it would have to dial one of them.
+ */
 function mayReadCopies(
   homes: readonly NodeId[],
   { isOpenNetwork, hasParted }: OriginView

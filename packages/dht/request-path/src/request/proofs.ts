@@ -187,6 +187,7 @@ export class Proofs {
       const hash = sha256(proof)
       if (this.#authentic.get(hash)) return claims
       if (!this.#verifier?.isSigned(claims.sub, `${header}.${text}`, signature)) return undefined
+      // Only the proof of a get is cached, because a watcher shows it again and again.
       if (request.op === 'get') this.#authentic.set(hash, true)
       return claims
     } catch {
@@ -306,10 +307,11 @@ function signedPart(request: ClientRequest): string {
       Pick<GetRequest, 'payload' | 'watching' | 'ownCopy' | 'instance'> &
       Pick<DeleteRequest, 'force'>
   >
-  // These fields are not signed, because nodes add them. `hasSignedOptions` checks the first three.
-  // `watching` and `ownCopy` never let a get change more. Nor does `ownedBy`. A `claim` has its own
-  // signature, and `force` is not the user's right. The proof's own `unnamed` overrides the
-  // request's.
+  // These fields are left out of the hash, because nodes add them. That is safe:
+  //   - `hasSignedOptions` compares `quorum`, `expiresAt` and `keeps` with the proof's claims.
+  //   - The proof's own `unnamed` overrides the request's.
+  //   - `watching`, `ownCopy` and `ownedBy` never let a request change more.
+  //   - A `claim` has its own signature, and `force` does not rest on the user's rights.
   const {
     quorum: _quorum,
     expiresAt: _end,
@@ -360,6 +362,7 @@ function hasSignedOptions(
   if (ttl === 'keep' || keeps !== undefined)
     return ttl === 'keep' && keeps !== undefined && expiresAt === undefined
   if (ttl === undefined || expiresAt === undefined) return ttl === expiresAt
-  // The gateway counts the lifetime from when it gets the request.
+  // The gateway counts the lifetime from when it gets the request, and not from `iat`. So the end
+  // only has to be near the signed one.
   return Math.abs(expiresAt - iat * 1_000 - durationMs(ttl)) <= 2 * PROOF_MS
 }

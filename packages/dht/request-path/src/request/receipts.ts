@@ -185,6 +185,7 @@ export class Repeats {
     this.#admit({ turn, request, caller, attempt, names, firstSentAt, waiting: [] }, now)
   }
 
+  /** Applies the first three rows of the table at the top. `read` decides about a doubt later. */
   #admit(entry: OpenRequest, now: Millis): void {
     const { turn, request, caller, attempt, names } = entry
     const { run, answer, hold } = this.#init
@@ -202,6 +203,7 @@ export class Repeats {
         return hold(turn)
       }
     }
+    // A pipelined call runs only if its predecessor is in flight here, or has been answered here.
     const after = nameOfPredecessor(caller, attempt)
     const predecessor = after === undefined ? undefined : this.#byName.get(after)
     if (predecessor !== undefined) predecessor.isFollowed = true
@@ -248,8 +250,9 @@ export class Repeats {
     return undefined
   }
 
-  // Whether the record has this request's receipt. This node remembers the retries that it has run
-  // itself, so if no other node has written lately, a match is a coincidence.
+  // Whether the record has this request's receipt, which is a fingerprint of its id. A retry that
+  // this node has run would have been answered from memory. So if no other node has written lately,
+  // a matching fingerprint is a coincidence.
   #wasOvertaken({ caller, attempt }: OpenRequest, record: ObjectRecord, now: Millis): boolean {
     const fingerprints = fingerprintsIn(record, this.#init.wall())
     if (fingerprints.length === 0 || !this.#hasOtherWriter(record, now - REMEMBERED_MS, now))
@@ -257,10 +260,14 @@ export class Repeats {
     return fingerprints.includes(fingerprintOf(caller, attempt))
   }
 
+  /**
+   * Whether the request is a retry whose earlier attempt this node may have missed (see the top).
+   */
   #isInDoubt(entry: OpenRequest, { record, list }: Read, now: Millis): boolean {
     const { firstSentAt, caller } = entry
     if (firstSentAt === undefined) return false
     const cleared = new Map(caller.cleared)
+    // Whether every node before this one in the key's list has cleared the retry.
     const isNext = list === undefined || list.find((node) => !cleared.has(node)) === this.#init.self
     return (
       firstSentAt < this.#completeSince ||
@@ -292,6 +299,8 @@ export class Repeats {
     now: Millis,
     except: readonly string[] = []
   ): boolean {
+    // `time` is by the monotonic clock. The record has each actor's last write in seconds by the
+    // wall clock, which may be skewed. Receipts are stored like actors, but are no writers.
     const since = this.#init.wall() - (now - time) - CLOCK_SKEW_MS
     const isOther = (actor: Actor): boolean =>
       !this.#init.isOwnActor(actor) &&

@@ -98,6 +98,7 @@ export class RememberedAnswers {
     if (this.#bytes > this.#max) this.#evict()
   }
 
+  /** Trims every source to nine tenths of the largest, again and again, until enough is free. */
   #evict(): void {
     const target = (1 - EVICTED_SHARE) * this.#max
     while (this.#bytes > target) {
