@@ -125,6 +125,7 @@ export class Script {
       yield* run()
   }
 
+  /** Adds a node, draws whether it is behind NAT, and returns its number. */
   #create(): number {
     const { share } = this.settings.nat
     return this.#isHidden.push(this.#random.nat.chance(share)) - 1
@@ -168,6 +169,8 @@ export class Script {
     this.#leavesAt[node] = Number.POSITIVE_INFINITY
     const isSame = this.#phase.churn.identity === 'same' && !isPermanent
     if (!isPermanent) {
+      // The same node returns later, or a new one takes its place, and with it the rest of its
+      // trace.
       const next = isSame ? node : this.#create()
       if (this.#trace === undefined)
         this.#queue.add(at + this.#churn.absence(), () => this.#arrive(next))

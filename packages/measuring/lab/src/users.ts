@@ -71,7 +71,10 @@ export function payloadOf(payload: string): Value {
 /** The maximum number of values of a reply that are examined. */
 const MAX_EXAMINED_VALUES = 1_000
 
-/** The numbers in what a program answered, and the nodes that it names. */
+/**
+ * The numbers in what a program answered, and the nodes that it names. Numbers count only as the
+ * whole answer or as items of a list. Names of nodes count at any depth.
+ */
 export function contentOf(
   answer: Value,
   isNode: (text: string) => boolean

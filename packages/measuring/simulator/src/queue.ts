@@ -32,6 +32,7 @@ export class Queue<Event> {
     this.#events[slot] = event
     const order = this.#added++
     let at = this.#size++
+    // Sift up: later parents move down until the new event's place is found.
     while (at > 0) {
       const parent = (at - 1) >>> 2
       // On a tie, the earlier insertion comes first.
@@ -57,6 +58,8 @@ export class Queue<Event> {
     this.#events[first] = undefined
     this.#freeSlots.push(first)
     this.now = times[0] as number
+    // Sift down: the last entry takes the root's place, and sinks below each earlier child. `min`
+    // is the earliest of up to four children.
     const size = --this.#size
     const time = times[size] as number
     const order = orders[size] as number

@@ -291,6 +291,7 @@ export function createSimulation(
   const inOrder = [...names.filter((name) => !isBehind(name)), ...names.filter(isBehind)]
   for (const [at, name] of inOrder.entries())
     world.add(name, inOrder.slice(0, at), { offsetMs: time - EPOCH_MS, drift: 0 }, isBehind(name))
+  // A few round trips, in which the nodes connect.
   world.agenda.run(10 * farthestMs)
 
   const ask = (node: NodeId, request: ClientRequest, said: RequestOptions = {}): Call => {

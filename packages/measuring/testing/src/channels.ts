@@ -74,6 +74,7 @@ export class TestChannels {
   }
 
   #join(writer: End, reader: End): void {
+    // An end's `peer` is the node at the other end, so the reader's peer is the writing node.
     const [from, to] = [reader.peer, writer.peer]
     const lane: Lane = { from, to, events: [], cut: () => reader.end(), silentSince: undefined }
     this.#lanes.add(lane)

@@ -138,6 +138,7 @@ export function testNode(init: TestNodeInit): TestNodeParts {
   const prove = (request: ClientRequest, caller: Caller, signer: string | undefined): Caller => {
     const user = caller.proof?.startsWith(UNSIGNED) ? caller.proof.slice(UNSIGNED.length) : signer
     if (user === undefined) return caller
+    // The signature covers a put's lifetime: its length, or that the object keeps the one it has.
     const ttlMs =
       request.op === 'put' && request.expiresAt !== undefined
         ? request.expiresAt - now()
@@ -282,6 +283,8 @@ export function testNode(init: TestNodeInit): TestNodeParts {
     room: testRooms(api, simulation, time),
     queries: (name, options) => queriesOf(api, name, options),
     as: (user, claims) => {
+      // Without claims, the user signs each request. With claims, the node acts for the user
+      // (`actAs`), as it does after a sign-in.
       const name = typeof user === 'string' ? user : user.id
       const methodsIn = (inSpace: (key: Key) => Key) =>
         claims === undefined

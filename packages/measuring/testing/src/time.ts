@@ -101,6 +101,8 @@ export class Time {
       resolve,
       ...(isBackground && { isBackground })
     }
+    // The wait joins `#waiting` only when it is woken, and is then over at once. Until then, a wait
+    // of the test is in `#asleep`, which keeps time passing.
     const wake = (): void => {
       if (isBackground || this.#asleep.delete(waiting)) this.#waiting.push(waiting)
     }
@@ -149,10 +151,13 @@ export class Time {
   async #advanceTime(simulation: Simulation): Promise<void> {
     this.#isAdvancing = true
     for (;;) {
+      // First let all work that needs no time run: the tasks, and the test until it waits again.
       for (const task of this.#tasks.splice(0)) task()
       await settled()
       if (this.#asleep.size === 0 && this.#waiting.every(({ isBackground }) => isBackground)) break
       if (this.#release(simulation.now) || this.#tasks.length > 0) continue
+      // Then run the pending handlers, skip idle time up to the end of the test's next wait, and
+      // advance until a wait is over, or a handler or a task is due.
       await this.#runHandlers()
       this.skip(
         Math.min(

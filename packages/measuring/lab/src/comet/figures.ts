@@ -178,6 +178,7 @@ export function lifetimesPart(
 ): Part {
   const sides = ['inside', 'outside'] as const
   const median = ({ values }: Sample) => quantile(values, 0.5) / HOUR
+  // Each side gets two curves: the variants with the shortest and the longest median.
   const series = sides.flatMap((side) => {
     const sorted = samples[side].toSorted((one, other) => median(one) - median(other))
     return [...new Set([sorted[0], sorted.at(-1)] as Sample[])].map(

@@ -73,6 +73,7 @@ export async function measureThroughput(
         await node.put(key, turns === undefined ? { value: 0 } : { code: LOOP, value: { turns } })
       results.push({ keys, turns, rates: [] as number[] })
     }
+    // The rounds with negative numbers are the warm-up.
     for (let round = -ROUNDS.warmUp; round < ROUNDS.measured; round++)
       for (const { keys, rates } of results) {
         await setImmediate()

@@ -61,6 +61,8 @@ export function takeCensus({ nodes, visits }: Observations): Census {
   }: FoundNode): Pick<CountedNode, 'state' | 'outcome' | 'answer'> => {
     const answer = byId.get(id)?.reduce((best, one) => (worthOf(one) > worthOf(best) ? one : best))
     if (answer !== undefined) return { state: 'up', outcome: answer.outcome, answer }
+    // The node has not answered. So if some id has answered at its address, that is another node.
+    // An address without a visit was still waiting when the crawl was stopped.
     const outcomes = addresses.flatMap<Visit['outcome']>((address) => {
       const there = byAddress.get(address)
       return there?.some((one) => one.id)
@@ -123,6 +125,7 @@ export function recordRows(
     const buckets = new Map(
       answer.neighbors?.map((other) => [other, sharedPrefixBits(own, positionOf(other))])
     )
+    // Counts the entries of each bucket, and as `stale` those whose node is in the state `wanted`.
     const count = (wanted: CountedNode['state']) =>
       countByBucket(
         buckets,

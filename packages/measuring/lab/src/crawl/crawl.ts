@@ -139,6 +139,8 @@ export class Crawl implements Observations {
       }
       if (isFirst) firstVisits++
       else secondVisits++
+      // A lead is skipped if its address was visited while it waited, or its node was read at
+      // another address.
       if (isFirst && (this.#tried.has(lead.address) || this.#read.has(lead.id ?? ''))) continue
       this.#tried.add(lead.address)
       // The next visit is due one interval later. Time in which the crawler was idle is not made up
@@ -241,6 +243,7 @@ export class Crawl implements Observations {
     // The id is taken from the known node, so that all tables share one string for it. That saves
     // most of their memory.
     const neighbors = contacts.map((contact) => (this.#discover(contact, hops + 1) ?? contact).id)
+    // An empty table proves nothing if the protocol's nodes may withhold their entries.
     const mayBeHidden = neighbors.length === 0 && this.#walker.withholding !== undefined
     return { outcome: mayBeHidden ? 'NO_ENTRIES' : 'READ', ...failure, neighbors }
   }

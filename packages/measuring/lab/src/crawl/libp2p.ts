@@ -189,6 +189,7 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
       traffic.requests++
       return attempt((signal) => ask(connection, name, key, signal), 'BAD_ANSWER')
     }
+    // The time of the identify request, or else that of the handshake.
     const ms = about === undefined ? began - (acceptedAt as number) : steadyMs() - began
     const served = about?.protocols.filter((name) => KAD.test(name)).slice(0, MAX_PROTOCOLS) ?? []
     if (offered.length === 0) offered = served
@@ -257,6 +258,8 @@ function createKeyFinder(): (position: Uint8Array, bits: number) => Uint8Array |
   const prefixOf = (position: Uint8Array) =>
     Buffer.from(position).readUInt32BE() >>> (32 - TARGET_BITS)
   const keyFor = (number: number) => Buffer.from(String(number))
+  // For each prefix of TARGET_BITS bits, the number of a key whose position has it, or 0. All
+  // prefixes that begin with the `wanted` bits are next to each other.
   const byPrefix = new Uint32Array(2 ** TARGET_BITS)
   let tries = 0
   return (position, bits) => {
@@ -280,6 +283,7 @@ function createKeyFinder(): (position: Uint8Array, bits: number) => Uint8Array |
 const FIND_NODE = 4
 
 function findNode(key: Uint8Array): Uint8Array {
+  // 0x08 and 0x12 are the tags of field 1, a number, and of field 2, bytes.
   return Uint8Array.from([0x08, FIND_NODE, 0x12, key.length, ...key])
 }
 

@@ -177,6 +177,7 @@ function boundsOf(text: string): Outcome<Pick<Expectation, 'value' | 'low' | 'hi
       return { wrong: 'it needs a lower and an upper bound' }
     return { value: { low: first, high: second } }
   }
+  // The tolerance. A percentage is relative to the expected value.
   const max = rest.trim().endsWith('%') ? Math.abs(first) * second : second
   return { value: { value: first, low: first - max, high: first + max } }
 }

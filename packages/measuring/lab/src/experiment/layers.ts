@@ -95,6 +95,7 @@ export class LayerReader {
     if (written.trim() === '') return refuse('empty', '')
     const outcome = field.read(written)
     if ('wrong' in outcome) {
+      // A text such as `10, 20` is probably meant as several values.
       if (/^[^,]+(?:, [^,]+)+$/.test(written)) return refuse(`'${written}'`, several)
       return refuse(`'${written}'`, outcome.wrong)
     }

@@ -72,6 +72,8 @@ export function readPlots(section: Entry, scope: Scope): Plot[] {
       if (!OPTIONS.includes(name))
         document.addFault(line, `a plot has no field '${name}'; there are ${joinWithOr(OPTIONS)}`)
     const field = (name: string) => entries.find((one) => one.name === name)
+    // The text of a field. If `faultOf` finds a fault in it, that is recorded, and the result is
+    // undefined.
     const checked = (name: string, faultOf: (text: string) => string | undefined) => {
       const text = document.text(field(name))
       const fault = text === undefined ? undefined : faultOf(text)
@@ -127,6 +129,8 @@ export function readLabels(section: Entry, scope: Scope): Labels {
   const entries = scope.document.below(section, ['a variant, swept field or metric, and its label'])
   const swept = sweptPaths(scope)
   const hint = `. A label can also be for ${joinWithOr([...swept, 'a metric'])}`
+  // Any other name has to select a variant. `selectVariants` is called for the fault that it
+  // records.
   for (const { name, line } of entries)
     if (!swept.includes(name) && !isColumn(name) && scope.metricFault(name) !== undefined)
       selectVariants(scope, name, line, hint)

@@ -187,12 +187,15 @@ export class Resolver {
   #values(fields: Fields, layer: Layer, protocol: string, outer: Layer = layer): object {
     const values = new Map<string, unknown>()
     const nested: Record<string, unknown> = {}
+    // The value of a field on which another one depends. A phase takes it from its variant if it
+    // has no such field.
     const chosenFor = (path: string): unknown =>
       path === 'overlay.protocol'
         ? protocol
         : (values.get(path) ?? outer.get(path)?.value ?? ALL_FIELDS.get(path)?.fallback.value)
     for (const [path, field] of fields) {
       const given = layer.get(path)
+      // A mean, median or scale without a distribution implies an exponential one.
       const fallback = isLengthAlone(path, layer)
         ? 'exponential'
         : defaultOf(field, protocol, values)
@@ -200,6 +203,7 @@ export class Resolver {
       put(nested, path.split('.'), values.get(path))
       if (given === undefined) continue
       const fault = this.#whyMeaningless(path, field, chosenFor)
+      // A use of the value clears its fault for good. Otherwise the first fault stays (`#unused`).
       if (fault === undefined || !this.#unused.has(given)) this.#unused.set(given, fault)
     }
     this.#checkDistributions(values, layer)

@@ -1,3 +1,7 @@
+// The schema of an experiment file: a table of the fields that describe the network and its
+// workload. The parser's error messages and the list in docs/reference/lab.md come from this table.
+// A run's settings are its values, with defaults filled in and sweeps resolved.
+//
 // A field's `read` returns `{ value }`, or `{ wrong }` with a hint, which is empty if `allowed`
 // says enough. In `per`, `Peer` stands for a user's protocol that extends no built-in one. A layer
 // is the set of fields that one place of the file sets (layers.ts).

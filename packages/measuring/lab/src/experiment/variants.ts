@@ -113,6 +113,7 @@ function sweptValues(reader: LayerReader, sweep: Entry): Variant[][] {
       return document.addFault(entry.line, unknownField(entry.name, prefix, ALL_FIELDS, [])) ?? []
     if (!isSeq(entry.value))
       return document.below(entry, children, path).flatMap((child) => visit(child, `${path}.`))
+    // A group of fields with a list of values: each item sets several of its fields at once.
     const groups = items().map((item) => {
       const layer = reader.layer([{ ...item, name: path }], ALL_FIELDS)
       const name = [...layer].map(([child, given]) => nameOf(child, given)).join(',')

@@ -128,6 +128,7 @@ export function delayedTcp(distances: Distances): Tcp {
       }
       const upgradeOutbound: Upgrader['upgradeOutbound'] = async (connection, upgrade) => {
         const { there, back } = delay(socket, self, peer, distances)
+        // The round trip of TCP's own handshake, which has just happened without delay.
         await setTimeout(there() + back(), undefined, { signal })
         return options.upgrader.upgradeOutbound(connection, upgrade)
       }
@@ -164,6 +165,8 @@ function delay(socket: Socket, self: string, peer: () => string | undefined, dis
   }
   const carryThere = delayLine(ways.there, isSilent, distances)
   const carryBack = delayLine(ways.back, isSilent, distances)
+  // Incoming bytes pass through `push`, and outgoing ones through `write`. A close travels like
+  // data.
   const { push, write, destroySoon, resetAndDestroy } = socket
   socket.push = (chunk: Buffer | null) => {
     distances.count(peer(), self, chunk?.length ?? 0)

@@ -182,9 +182,10 @@ async function follow(
   signal: AbortSignal
 ): Promise<Outcome> {
   const began = steadyMs()
-  // `depths` has the number of hops to each node that the lookup has heard of.
+  // One step for each request that has ended.
   const steps: Step[] = []
-  // A lookup begins with the k nearest nodes in the table.
+  // `depths` has the number of hops to each node that the lookup has heard of. A lookup begins with
+  // the k nearest nodes in the table.
   const near = (dht as KadDHT & Internals).routingTable.closestPeers(positionOf(key))
   const depths = new Map(near.map((peer) => [peer.toString(), 1]))
   const askedAt = new Map<string, number>()

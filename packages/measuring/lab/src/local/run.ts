@@ -250,6 +250,8 @@ class Run {
     const isOpen = !this.#script.isHidden(node)
     this.#script.latency.place(node)
     await this.#processes.all('know', id, node, this.#nextIncarnation++, isOpen)
+    // With `nat.listed`, a node behind NAT acts as if it could be dialled, and so enters routing
+    // tables.
     const isClient = !isOpen && !this.#settings.nat.listed
     for (;;) {
       const addresses = await this.#processes.of('start', node, this.#contacts(), isClient)
@@ -331,6 +333,8 @@ class Run {
     )
     const key = target === undefined ? drawn : keyOf(target.id)
     const position = positionOf(key)
+    // For a get, the aims are all holders that are online. Otherwise they are the `count` nearest
+    // nodes.
     const aimsNow = (count: number): Online[] => {
       const holders = name === undefined ? undefined : this.#holders.get(name)
       const near = this.#nearest(position, holders === undefined ? count : this.#online.size)
@@ -350,6 +354,7 @@ class Run {
         : await this.#processes.of('ask', act.from, request, workload.timeout)
     if (outcome === undefined) return undefined
     const { steps = [], ms, error } = outcome
+    // The nodes that have answered, each with its number of hops.
     const answered = new Map(
       steps.flatMap(({ node, depth, ms }) => (ms === undefined ? [] : [[node, depth]]))
     )

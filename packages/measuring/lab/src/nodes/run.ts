@@ -210,6 +210,8 @@ class Run {
     if (this.#settings.odd?.kind === 'one-address')
       this.#world.agenda.after(this.#script.lasts / 2, () => this.#failOddMachine())
     const collections = [...collectionsOf(this.#settings)]
+    // The last collection waits until the nodes are reported, so its reads do not count as their
+    // work.
     const last = collections.pop()
     for (const collection of collections)
       this.#world.agenda.after(collection.at, () => this.#collect(collection))
@@ -553,6 +555,7 @@ class Run {
       })
     }
     const isEmpty = response?.ok === true && response.op === 'get' && response.replies.length === 0
+    // `error` is used only if the request is not `ok`. A successful response is then an empty get.
     const error =
       response === undefined ? 'TIMEOUT' : response.ok ? 'NOT_FOUND' : response.failure.code
     const ok = response?.ok === true && !isEmpty

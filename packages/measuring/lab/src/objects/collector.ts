@@ -113,6 +113,8 @@ export class Collector {
       this.#observe({ ...common, rows: [...distinct.values()], isList: false, hasGap: false })
     const lists = reading.answers.filter((answer) => Array.isArray(answer))
     const { rows, hasGap } = this.#newRows(object, lists)
+    // A reading without new rows is saved only if it is the object's first, or follows a failed
+    // one.
     if (rows.length > 0 || !this.#isRead.get(object))
       this.#observe({ ...common, rows, isList: true, hasGap })
   }
@@ -197,6 +199,8 @@ export class Collector {
         const text = textOf(cells)
         counts.add(text, 1)
         hasEarlierRow ||= taken.of(text) > 0
+        // An item is new only if this list has it more often than it was recorded, by earlier
+        // readings (`taken`) or from the lists before this one (`added`).
         if (counts.of(text) <= taken.of(text) + added.of(text)) continue
         added.add(text, 1)
         rows.push(cells)

@@ -78,6 +78,8 @@ export class Journal {
           from = to + 1
           number++
         }
+        // The next read begins after the last complete line. If a full window had no line end, the
+        // line is longer than the window, which is therefore doubled.
         isFull = bytes.length === window.length
         position += from
         if (!isFull || from > 0) continue

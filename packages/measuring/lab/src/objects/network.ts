@@ -164,9 +164,11 @@ class Run {
    * being continued, and one when it is stopped, because its objects are about to be deleted.
    */
   async #measure(began: string, isContinued: boolean): Promise<void> {
+    // Times count from the beginning of the run, also if an earlier command began it.
     const skippedMs = isContinued ? Math.max(0, wallMs() - Date.parse(began)) : 0
     const zero = steadyMs() - skippedMs
     const elapsedMs = () => Math.floor(steadyMs() - zero)
+    // A collection at this moment. It is measured if the next planned one is.
     const unplanned = (): Collection => {
       const at = elapsedMs()
       const { isMeasured } =

@@ -1,3 +1,7 @@
+// Chord. A node knows its predecessor, the nodes after it (successors), and the first node after
+// the start of each finger interval. A lookup goes to the last known node before the key, and ends
+// at a node whose successor owns the key. Hops are counted to this node, as in Chord's paper.
+//
 // `Peer` (peer.ts) describes the methods that are overridden here. In a finished lookup, `hops` is
 // -1 if it has reached no responsible node, and `nearest` is the node that truly preceded the key
 // when the lookup began. A node `isListed` unless NAT keeps it out of the tables of others.
@@ -11,6 +15,9 @@ const FINGER_CANDIDATES = 16
 /** The contacts with which an iterative lookup begins. */
 const FIRST_CANDIDATES = 64
 
+/**
+ * The distances at which the fingers start. With the base 4, they are 1, 2, 3, 4, 8, 12, 16, 32…
+ */
 const spansOf = memoize(256, (base: number): readonly number[] => {
   const spans: number[] = []
   for (let span = 1; span < SPACE; span *= base)
@@ -151,6 +158,8 @@ export class Chord extends Peer {
     const [successor] = this.successors
     // If all its successors have left, it joins again.
     if (successor === undefined) return this.rejoin()
+    // `between` is the successor's predecessor. If it lies between the two nodes, it becomes the
+    // new successor.
     this.ask(successor, {
       run: (other) => ({ between: other.#notify(this), after: other.successors }),
       reply: ({ between, after }) => {
@@ -183,6 +192,8 @@ export class Chord extends Peer {
         this.fingers[finger] = this.pickFinger(finger, candidates)
         this.relink()
       }
+      // The lookup ends at the last node before the finger's start, whose successors are the
+      // candidates.
       this.lookUp((this.id + span - 1) % SPACE, { purpose: 'finger', done })
     }
   }

@@ -46,6 +46,8 @@ export class Halley extends Kademlia {
     const { key, via, purpose } = lookup
     const isRefresh = purpose === 'refresh'
     if (this.#lacksJoin) this.#makeUpJoin(lookup)
+    // How many of the nearest nodes have to answer: k for a join, and otherwise the share EXACT of
+    // k, but at least one for each replica.
     const width = purpose === 'join' ? k : Math.max(replicas, Math.ceil(EXACT * k))
     const core = isRefresh
       ? this.#begin(key, BUCKET_CONTACTS, 1, via)

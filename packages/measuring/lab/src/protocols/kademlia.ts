@@ -87,6 +87,8 @@ export class Kademlia extends Peer {
     if (replacement === 'keep' && !this.#prefersNear) return undefined
     const table = this.#table
     const bits = this.#bitsOf(newcomer)
+    // The bucket is full, so its contacts are those of the sorted table from `first` to before
+    // `end`.
     const first = table.rankOf(startOf(newcomer, bits))
     const end = first + this.#roomOf(bits)
     if (this.#prefersNear) {
@@ -124,6 +126,7 @@ export class Kademlia extends Peer {
     const { siblings } = this.#overlay
     if (siblings === 0) return false
     const { list, size } = this.#table
+    // A nearer contact shares at least as many bits with this node, so only those are counted.
     const bits = sharedBits(this.id, id)
     const start = startOf(this.id, bits)
     let nearer = 0
@@ -145,6 +148,8 @@ export class Kademlia extends Peer {
   keyIn(bucket: number): number {
     const { b } = this.#overlay
     const bits = Math.min(BITS, (bucket + 1) * b)
+    // The key has the node's first `bucket` digits, then another digit than the node's (XOR with a
+    // number above 0), and then random bits.
     const digit = 1 + this.random.below(2 ** (bits - bucket * b) - 1)
     const prefix = (this.id >>> (BITS - bits)) ^ digit
     return (prefix << (BITS - bits)) + this.random.below(2 ** (BITS - bits))
@@ -347,6 +352,7 @@ export class Kademlia extends Peer {
     const looked = this.#lastLookupAt
     if (looked === undefined) return
     const { refresh } = this.#overlay
+    // The next refresh is due when the least recently used bucket has had no lookup for `refresh`.
     const oldest = Math.min(now, ...looked.subarray(0, this.#deepest() + 1))
     const run = (): void => {
       this.#refresh((bucket) => (looked[bucket] as number) <= this.now - refresh)
@@ -384,6 +390,7 @@ function pickBalanced(candidates: Ids, bits: number, count: number, random: Prng
   const middle = startOf(candidates.at(0) as number, bits) + 2 ** (BITS - bits - 1)
   const [low, high] = [candidates.between(0, middle), candidates.between(middle, SPACE)]
   const half = Math.floor(count / 2) + (count % 2 === 1 && random.chance(0.5) ? 1 : 0)
+  // If one half has too few candidates, the other makes up for them.
   const lower = Math.min(low.size, Math.max(half, count - high.size))
   return [
     ...pickBalanced(low, bits + 1, lower, random),

@@ -1,3 +1,6 @@
+// Finds the protocol that an experiment names: a built-in one, or the default export of a user's
+// file.
+//
 // The file and its imports are compiled into one function, which is called again for each run. So
 // no run sees the variables of another, and `halley-dht/lab` is always the running lab, wherever
 // the file is. The function's arguments shadow the globals that would make a run irreproducible.

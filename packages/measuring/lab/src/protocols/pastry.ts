@@ -29,6 +29,7 @@ export class Pastry extends Kademlia {
     const [from, to] =
       clockwise(this.id, id) <= clockwise(id, this.id) ? [this.id, id] : [id, this.id]
     const between = contacts.rankOf(to) - contacts.rankOf(from + 1)
+    // The count is negative if the way passes the id 0.
     return (between < 0 ? between + contacts.size : between) < this.settings.overlay.siblings / 2
   }
 

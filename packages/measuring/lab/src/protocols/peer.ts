@@ -325,6 +325,7 @@ export class Peer {
    */
   nextHop(lookup: Lookup, silent: readonly number[]): number | undefined {
     const { k, b } = this.settings.overlay
+    // The leading zeros of the distance, in digits of b bits.
     const digits = (id: number) => Math.floor(sharedBits(this.distance(lookup.key, id), 0) / b)
     return greedyHop(this, lookup, silent, k, prefersNearRoutes(this) ? digits : undefined)
   }

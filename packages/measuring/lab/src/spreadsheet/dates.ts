@@ -40,6 +40,7 @@ export function parseDate(cell: string): WrittenDate | undefined {
   }
   const form = { hasDots: separator === '.', hasShortYear: !isYearFirst && third.length === 2 }
   const fixed = (ms: number | undefined) => ({ ...form, ms: { day: ms, month: ms } })
+  // The order is certain if the year is first, or the month is a name. Otherwise both are returned.
   if (isYearFirst) return fixed(at(first, second, third))
   if (/\D/.test(first)) return fixed(at(third, first, second))
   if (/\D/.test(second)) return fixed(at(third, second, first))

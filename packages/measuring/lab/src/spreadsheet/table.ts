@@ -176,6 +176,8 @@ class RowChecker {
     if (!cells.some(Boolean) || (isHeader && line === firstLine)) return undefined
     if (this.#isComment(row)) return row
     if (isHeader && this.#repeatsHeader(row)) return undefined
+    // A row needs a cell for each column up to the last one that the first row fills (`#width`). It
+    // may have more cells than the first row only if they are empty.
     if (cells.length < this.#width || cells.findLastIndex(Boolean) >= first.length)
       throw new TableError(
         line,

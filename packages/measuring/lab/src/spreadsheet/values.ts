@@ -90,6 +90,8 @@ function columnOf<T, Notation extends string>(
     return known !== undefined
   }
   const read = (cell: string): T => {
+    // While the notation is unknown, a cell that means the same in both is simply read. Any other
+    // has to settle it, by being valid in only one, or by convention.
     if (known === undefined) {
       const value = parse(cell, one)
       if (value === parse(cell, other)) return value ?? refuse(invalid)

@@ -153,6 +153,7 @@ export class Tally {
 
   note(run: Report): void {
     if (run.failed.length > 0) console.log(failure(run, this.#fair))
+    // Runs are counted in the order of their seeds, so that the totals always cover a whole range.
     this.#early.set(numberOf(run.seed), run)
     for (
       let next = this.#early.get(this.#next);

@@ -27,6 +27,8 @@ const MINUTE: Millis = 60_000
 
 export function measureChurn(options: typeof CHURN_DEFAULTS): Results {
   const { nodes, objects, hours, reads, seed } = options
+  // `searched` counts the live nodes among the first N that each read has asked, and `holding`
+  // those of them that have the object.
   const counts = {
     nodesThatLeft: 0,
     readsAnswered: 0,
@@ -102,7 +104,7 @@ export function measureChurn(options: typeof CHURN_DEFAULTS): Results {
   }
 }
 
-/** The node dies after a random time, and a new one joins. */
+/** The node dies after an exponentially distributed time, and a new one joins. */
 function stay(large: LargeWorld, node: NodeId, options: typeof CHURN_DEFAULTS): void {
   const { world, prng } = large
   const ms = -Math.log(1 - prng.next()) * options.sessionMinutes * MINUTE

@@ -28,6 +28,7 @@ const REST_MS = 6_000
 
 export function measureWatching(options: typeof WATCHING_DEFAULTS): Results {
   const { nodes, watchers, writes, seed, handler } = options
+  // From 1 to 10 ms, by the numbers in the nodes' names, and the same in both directions.
   const latencyMs = (from: string, to: string): Millis =>
     1 + ((7 * Number(from.slice(1)) + 7 * Number(to.slice(1))) % 10)
   const simulation = createSimulation({ nodes, seed, latencyMs, coordinates: false, bytes: false })
@@ -67,6 +68,7 @@ export function measureWatching(options: typeof WATCHING_DEFAULTS): Results {
     let left = all
     while (left.length > 0 && simulation.now < acknowledgedAt + GIVE_UP_MS) {
       const waiting = left.filter(({ seen }) => seen === undefined)
+      // One delay for each watcher that was shown the write during the last step.
       for (let shown = waiting.length; shown < left.length; shown++) {
         delays.push(simulation.now - acknowledgedAt)
         delayMs += simulation.now - begunAt

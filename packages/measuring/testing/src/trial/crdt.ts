@@ -82,6 +82,8 @@ export function mergeFields(
   initial: PlainObject,
   given: readonly PlainObject[]
 ) {
+  // `initial` is written by the actor 0 at the time 1. Each given state is then written on top of
+  // it, by an actor of its own, and at a later time than the one before.
   const actorOf = (index: number): string => String(index).padStart(16, '0')
   const first = seal(createdState(declaration, encode(initial), undefined, 1), actorOf(0), 1, true)
   const plain = given.map((version) => conformedState(declaration, encode(version)))

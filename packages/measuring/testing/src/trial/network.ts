@@ -82,6 +82,7 @@ function answer(call: Call, others: Map<string, Value>, signed: boolean): CallRe
   if (type === 'delete') return { id, ok: true, value: others.delete(key) }
   const { nodes: named } = call
   if (named === undefined) return { id, ok: true, ...defined({ value: others.get(key) }) }
+  // A call that names its nodes has a result for each. Only a put to the single node succeeds.
   const own = type === 'put' ? { node: NODE } : { node: NODE, error: OWN_NODE }
   return {
     id,

@@ -61,6 +61,8 @@ export async function runOrdered(
     return outcome.error.code === LOCAL_WITHHELD
       ? refused(NO_LOCAL, outcome.usage)
       : { outcome, calls: [] }
+  // A `chain` is a handler that waits for a network call, which a trial of an ordered object
+  // refuses.
   if (outcome.chain !== undefined) {
     sandbox.drop(outcome.chain)
     return refused(outcome.actions.some(isRead) ? NO_READS : NO_CALLS, outcome.usage)

@@ -157,6 +157,9 @@ export async function runEvent(
   if (event === 'load' || event === 'put' || !loaded.outcome.ok) return loaded
   const initial = loaded.outcome.state
   if (event === 'upgrade') {
+    // `own` is the given state and `previous` the former one, both with their crdt fields renamed.
+    // A result with `outcome`, here and below, is a refusal. onUpgrade begins with `previous` on
+    // top of `own`.
     const renamed = orRefused(loaded, () => ({
       own: withRenamedFields(declaration, state ?? {}) as PlainObject,
       previous: withRenamedFields(declaration, trial.previous === undefined ? {} : trial.previous)
@@ -170,6 +173,8 @@ export async function runEvent(
       : invoke({ state: previous, event: eventOf('load', trial, undefined) })
   }
   if (event !== 'merge') return invoke({ state: initial, event: eventOf(event, trial, payload) })
+  // A merge: each given sibling changes the initial state. The versions are first merged as a node
+  // would do it, and the event then runs on that result.
   const versions = siblings.map((version) => ({ ...(initial as PlainObject), ...version }))
   const sides = declaration
     ? orRefused(loaded, () => mergeFields(declaration, initial as PlainObject, versions))
@@ -278,6 +283,7 @@ function siblingsOf(versions: readonly PlainObject[]): Value {
   }))
 }
 
+/** The `caller.object` of a message: the object that its `from` names, if any. */
 function senderOf(message: Value): { object?: string } {
   const { from } = { ...(message as { from?: unknown }) }
   return typeof from === 'string' ? { object: from } : {}

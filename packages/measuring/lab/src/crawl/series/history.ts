@@ -141,6 +141,7 @@ export class History {
     }
     // The line is skipped if the `begin` line of its crawl was damaged.
     if (!this.#isCrawling || line.crawl !== this.overview.crawl) return
+    // The sessions that this line ends are counted by the growth of `overview.ended`.
     const ended = this.overview.ended
     this.sessions.add(line)
     if (line.kind === 'end') this.#endCrawl(line, this.overview.ended - ended)

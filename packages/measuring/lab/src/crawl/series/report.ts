@@ -283,6 +283,8 @@ function survivalFigure(lengths: Lengths): Figure[] {
   const [unit, unitMs] = unitOf(Math.max(lengths.begun.longestMs, lengths.running.longestMs))
   const series = kinds.map((kind) => {
     const points: Point[] = [{ x: 0, y: 100 }]
+    // The curve is a staircase: `extend` continues the last level up to `ms`, where the next
+    // begins.
     const extend = (ms: number) => points.push({ x: ms / unitMs, y: (points.at(-1) as Point).y })
     for (const { ms, share, low, high } of lengths[kind].steps()) {
       extend(ms)

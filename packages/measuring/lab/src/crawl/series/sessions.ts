@@ -211,6 +211,8 @@ export class Sessions {
 
   /** How long a node may go unchecked before its session is lost (rule 3). */
   get #patienceMs(): number {
+    // How long the current crawl has taken. Before the first crawl both times are NaN, which gives
+    // 0.
     const soFar = this.#wasPaused ? 0 : this.latest - this.began || 0
     return MAX_INTERVALS * Math.max(this.#everyMs, this.#tookMs, soFar)
   }

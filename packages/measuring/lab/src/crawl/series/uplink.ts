@@ -54,6 +54,8 @@ export function checkingUplink(walker: Walker, known: readonly string[]): Walker
     return link
   }
 
+  // Dials these addresses until one answers. The caller sees that by `answers`, which `open`
+  // counts.
   const ask = async (asked: readonly string[], stop: AbortSignal): Promise<void> => {
     const enough = new AbortController()
     const signal = AbortSignal.any([stop, enough.signal])
@@ -84,6 +86,7 @@ export function checkingUplink(walker: Walker, known: readonly string[]): Walker
     const isAbsent = 'outcome' in link && ['TIMEOUT', 'REFUSED', 'NO_ROUTE'].includes(link.outcome)
     if (!isAbsent || stop.aborted || steadyMs() - answeredAt < RECENT_MS) return link
     const before = answers
+    // Visits that fail at the same time share one round of questions to the witnesses.
     asking ??= askWitnesses(stop).finally(() => {
       asking = undefined
     })
