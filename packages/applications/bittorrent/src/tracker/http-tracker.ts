@@ -60,6 +60,7 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
     core.enter(ip, FULL_SCRAPE_COST)()
     core.check(url.passkey)
     const { plain, gzipped } = await fullScrape.answer()
+    // The client accepts gzip if it names it, unless that has the weight `q=0`.
     if (!/\bgzip\b(?!\s*;\s*q=0(?:\.0*)?(?:,|$))/i.test(request.headers['accept-encoding'] ?? ''))
       return plain
     response.setHeader('content-encoding', 'gzip')
@@ -93,6 +94,7 @@ export function httpTracker(core: TrackerCore, options: HttpOptions): Server {
     try {
       web.upgrade(request, socket, head, visitorOf(proxies, request))
     } catch (error) {
+      // This only counts the error. The client is told no reason.
       core.reasonOf(error)
       socket.destroy()
     }

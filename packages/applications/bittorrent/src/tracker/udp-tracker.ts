@@ -16,7 +16,9 @@ import type { AnnounceRequest, TrackerCore } from './core.ts'
 import { MAX_SCRAPES, MAX_UDP_PEERS_6, ROUND_TRIP_MS } from './limits.ts'
 import { parseUrl } from './url.ts'
 
+/** The constant that a request to connect has in place of a connection id. */
 const PROTOCOL = 0x41727101980n
+// The actions, which say what kind of request or answer a packet is.
 const CONNECT = 0
 const ANNOUNCE = 1
 const SCRAPE = 2
@@ -206,6 +208,10 @@ export class UdpTracker {
     this.#core.counts.full('announcements by UDP', 'the oldest ones are dropped')
   }
 
+  /**
+   * The answer to an announcement: the action, the transaction id, the interval, the leechers and
+   * the seeds, in 4 bytes each, and then the peers.
+   */
   #announced(request: Buffer, offer: Offer): Buffer {
     const { peers, counts } = offer
     const packet = Buffer.allocUnsafe(20 + peers.length)
@@ -288,6 +294,7 @@ function urlIn(packet: Buffer): string {
   for (let at = ANNOUNCE_BYTES; at < packet.length && packet[at] !== OPTIONS.end;) {
     const type = packet[at++]
     if (type === OPTIONS.padding) continue
+    // Any other option has a byte with its length, and then that many bytes.
     const end = at + 1 + (packet[at] ?? 0)
     if (type === OPTIONS.url && end <= packet.length) url += packet.toString('latin1', at + 1, end)
     at = end

@@ -31,6 +31,8 @@ export function parseUrl(url: string): TrackerUrl {
   const at = segments.findLastIndex((segment) => ACTION.test(segment))
   const named = ACTION.exec(segments[at] ?? '')?.[1]?.toLowerCase() as TrackerUrl['action']
   const action = named ?? (/(?:^|&)peer_id=/.test(query) ? 'announce' : undefined)
+  // The key is the segment after the action, or else the one before. In a path without an action,
+  // it is the last one.
   const inPath = at < 0 ? segments.at(-1) : (segments[at + 1] ?? segments[at - 1])
   return {
     action,

@@ -212,7 +212,9 @@ export class WebTracker {
       { ...request, passkey },
       WEB.lifetimeMs,
       (what) => {
+        // Only the holder of a place can give it up.
         if (event === 'stopped' && !places.has(place)) return this.#ledger.commitLazily()
+        // The place is taken from its holder so far, which may be this connection.
         this.#places.get(place)?.places.delete(place)
         if (event === 'stopped') this.#places.delete(place)
         else {
@@ -245,6 +247,7 @@ export class WebTracker {
   async #claim(infoHash: Buffer, peerId: Buffer): Promise<void> {
     const holder = this.#places.get(placeOf(infoHash, peerId))
     if (holder !== undefined && (await this.#probe(holder))) throw refused(IN_USE)
+    // In an outage the other gateways cannot be asked, and the claim succeeds.
     if ((await this.#table.catchUp().catch(tolerateOutage)) !== undefined) return
     if (this.#table.announcedElsewhere(infoHash, peerId) === undefined) return
     await this.#forward(infoHash, peerId, PROBE)

@@ -160,13 +160,15 @@ function encodingFor({ 'accept-encoding': accepted = '' }: IncomingHttpHeaders):
 
 /**
  * The first and the last byte that a Range header asks for, or undefined for the whole file. A
- * request for several ranges gets the whole file, as the standard allows.
+ * request for several ranges gets the whole file, as the standard allows. For a range beyond the
+ * end of the file, the first byte comes after the last.
  */
 function rangeOf(
   header: string | undefined,
   length: number
 ): readonly [number, number] | undefined {
   const [, from, to] = /^bytes=(\d{0,15})-(\d{0,15})$/i.exec(header ?? '') ?? []
+  // `bytes=-500` asks for the last 500 bytes.
   if (!from) return to ? [Math.max(0, length - Number(to)), length - 1] : undefined
   return to && Number(to) < Number(from)
     ? undefined

@@ -48,6 +48,8 @@ export class Page {
 
   /** @param path of a request, decoded and without its first slash */
   find(path: string, host?: string): Resource | undefined {
+    // `docs/` means `docs/index.html`, and the empty path `index.html`. `about` may mean
+    // `about.html`.
     const file = this.#file(path.replace(/(?<=^|\/)$/, 'index.html')) ?? this.#file(`${path}.html`)
     if (file === undefined) return undefined
     const isHashed = this.#hashed.has(file.path)

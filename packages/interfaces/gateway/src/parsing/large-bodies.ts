@@ -23,6 +23,8 @@ function readAround(
 ) {
   const { body } = call
   if (body?.type !== 'json' || parts.length === 0) return readProperties(call, wanted)
+  // The body is parsed with `null` in place of each part, and the replacements are put in
+  // afterwards.
   const gaps = parts.map(({ start }, at) => body.text.slice(parts[at - 1]?.end ?? 0, start))
   const text = [...gaps, body.text.slice(parts.at(-1)?.end)].join('null')
   const properties = checkProperties(call, { ...body, text })
@@ -98,7 +100,11 @@ export function readListsBody(call: Call, wanted: string): Properties {
   return readAround(call, wanted, lists, (list) => entriesOf(list.trimStart()))
 }
 
-/** @param list an array in JSON */
+/**
+ * Parses the items a piece at a time. The list is cut between two items, and each piece is put in
+ * brackets.
+ * @param list an array in JSON
+ */
 function* itemsOf(list: string): Generator<unknown> {
   let from = 1
   for (const { start } of partsOf(list, 0).drop(1)) {
@@ -109,7 +115,11 @@ function* itemsOf(list: string): Generator<unknown> {
   yield* parsePiece('[', list.slice(from), '') as unknown[]
 }
 
-/** @param list a string in JSON */
+/**
+ * Parses the lines a piece at a time. The list is cut after a line break, and each piece is put in
+ * quotes.
+ * @param list a string in JSON
+ */
 function* linesOf(list: string): Generator<string> {
   const split = (text: unknown) => (text as string).split(/\r\n?|\n/)
   let from = 1

@@ -75,6 +75,7 @@ export class Timeline {
       Object.assign(item, { detail: showResponse(value as ResponseHead, body) })
     if (error !== undefined)
       Object.assign(item, { detail: shortened(`${error.message} (${error.code})`) })
+    // The detail of a response begins with its status, so this finds a 4xx or a 5xx.
     const isRefused = item.kind === 'fetch' && /^[45]/.test(item.detail ?? '')
     const hasFailed = isRetried || error !== undefined || isRefused
     if (isRetried || !more) this.#end(step, at, () => (hasFailed ? 'failed' : 'done'))
@@ -109,6 +110,7 @@ function stateAfter(
 ): StepState {
   const isDue = type === 'timer' && until <= at
   if (kind === 'sleep') return isDue ? 'done' : 'aborted'
+  // What ends a wait for a signal (`receive`) is the signal, its timeout, or a cancellation.
   if (kind !== 'receive' || type === 'cancel') return 'aborted'
   return isDue ? 'timed out' : 'done'
 }

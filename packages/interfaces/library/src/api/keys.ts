@@ -67,6 +67,7 @@ export async function listKeys(
     const record = unlessInvalid(() => readCopy(value).record)
     const found = record && listed(key, record, now)
     if (record === undefined) damaged(key)
+    // One key beyond the limit shows that another page follows. `last` is still the key before it.
     else if (found !== undefined && keys.push(found) > limit)
       return { keys: keys.slice(0, limit), unread, next: last as Key }
     last = key

@@ -166,6 +166,7 @@ export class OrderedListing {
     return { page, bytes: found?.bytes ?? 0, next: found?.next }
   }
 
+  /** One page of the export of a single object. Only an object with rows can take several. */
   async exportOne(
     fullKey: Key,
     key: string,

@@ -172,6 +172,7 @@ export function orderedApi({
     if (!standing || mayExport(standing.trust, standing.self)) return []
     const { self } = standing
     const lost = (await groups()).filter(({ state }) => state === 'lost')
+    // Revision 0 means that the survey has found no log from which the group could continue.
     if (lost.some(({ revision }) => revision === 0)) throw recoveryRefused(self, 0)
     const foreign = lost.filter(
       ({ survivor, members, outgoing = [] }) =>

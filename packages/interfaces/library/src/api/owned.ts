@@ -41,6 +41,7 @@ export function ownedEntries(
     // The caller gets copies, because the node trusts the entries that it has verified.
     if ('entries' in response && response.entries)
       return response.entries.map((entry) => ({ ...entry }))
+    // If the answer has no decoded entries, they are read from the state of the object.
     const state = response.op === 'get' ? response.replies[0]?.value : undefined
     return (state && decodeEntries(request.key, state)) ?? []
   }
