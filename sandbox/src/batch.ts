@@ -192,11 +192,14 @@ export class BatchRun implements PlannedJob {
         this.#waits(reply, { ...request, chain: first.chain }, workerId, isInStep)
       else if (isInStep && !this.#isOver) {
         const isAccepted = this.#take(reply, request, first)
+        // An event that has failed, or has not changed the state, does not affect the later ones.
         isInStep = isAccepted || !reply.ok || !reply.stateChanged
       }
     }
     // The message points into the reply's buffer, which is reused, so it is copied.
     if (this.#message !== before) this.#message = this.#message?.slice()
+    // The next job gets at most twice as many events as this one has completed. A window of 1,
+    // which follows the loss of a worker, stays.
     if (this.#window > 1) this.#window = 2 * (this.#index - start)
   }
 
@@ -267,6 +270,7 @@ export class BatchRun implements PlannedJob {
     try {
       const fault = lastRows(reply, request)
       if (fault !== undefined) return fault
+      // If the machine has not translated the new state, the general codecs do.
       const stored =
         (reply.stateChanged ? reply.stored : this.#state) ??
         encodeValue(stateOf(reply, invocation, this.limits), 'the state', PLAIN_VALUE_BYTES)

@@ -154,6 +154,7 @@ export class LimitSets {
   /** @throws RangeError for invalid limits */
   of(overrides: Partial<Limits> | undefined, isDeployed = false): RunLimits {
     if (overrides === undefined) return isDeployed ? this.#deployed : this.#usual
+    // Overrides can only lower the limits of deployed code, but may also raise those of other code.
     const known = isDeployed ? this.#lowered : this.#resolved
     const limits =
       known.get(overrides) ??

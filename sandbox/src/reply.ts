@@ -112,6 +112,7 @@ export function effectsOf(
   if (hasReadClock) effects.hasReadClock = true
   const { type } = invocation.event
   if (frame === undefined) {
+    // An object without `onGet` answers a read with its state.
     if (type === 'get') effects.reply = invocation.state ?? {}
     return effects
   }
@@ -212,6 +213,7 @@ function withOutput(
     raw === undefined ? [] : withData(raw, copies, ACTION_BYTES - reader.spent, invocation.code)
   for (const warning of copies.warnings)
     actions.push({ type: 'log', text: WARNING_PREFIX + warning })
+  // The data of `comet.answer` replaces what the handler has returned.
   if (hasAnswerData) answer = copies.resolve(readReply(reader), readReply)
   if (effects.localChanged) effects.local = local
   if (isAnswered) effects.reply = answer
@@ -435,6 +437,7 @@ export function undecodable(
   if (decision === 'wait' || frame === undefined) return failed
   // The actions share no part with `local` and the reply, so they can be read without these.
   const bytes = splitMessages(splitMessages(frame).second).first
+  // `String` takes the place of the check of property names, and accepts all of them.
   const reader = new ValueReader(bytes, false, String)
   reader.position = { ...reader.position, at: outline(bytes)!.items[2]!.start }
   const actions = (reader.next('the actions') ?? []) as unknown as RawAction[]

@@ -44,6 +44,7 @@ export class Hashes {
  * @throws ValueError, and SizeError when a result is larger than it may be
  */
 export function encodeResults(results: readonly CallResult[], { stateBytes }: Limits): Uint8Array {
+  // This generous bound only stops the encoding early. The exact sizes are checked below.
   const maxBytes = 2 * stateBytes
   const ids = encodeParts([{ name: 'the ids', value: results.map(({ id }) => id), maxBytes }])
   const parts = results.map((result) => ({
@@ -116,6 +117,7 @@ export function requestOf(
   // getter.
   const place = ARGUMENTS[type].includes(CALLER) ? event.caller?.coordinates : undefined
   const coordinates = () => encodeCoordinates(place, node?.coordinates, seed, maxBytes)
+  // Encoding can wait only if it cannot fail, because by then the handler is running.
   const isLazy =
     attemptBytes !== undefined && hasStandardShape(place) && hasStandardShape(node?.coordinates)
   return {

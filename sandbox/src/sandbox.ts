@@ -217,6 +217,7 @@ class MeteredSandbox implements Sandbox, BatchParts {
       if (inline === undefined || handler.workerId !== undefined)
         return this.executor.run(request, handler.fairness, answer, handler.workerId)
       inline.results.push(frame.slice())
+      // There is no reply if the handler has outgrown the caller's thread.
       const reply = this.attempts?.resume(request, inline.object)
       if (reply === undefined) this.#repeatOnWorker(handler, answer)
       else answer(reply)

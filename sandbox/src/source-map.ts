@@ -124,6 +124,7 @@ export class SourceMap {
       if (order <= 0) low = middle + 1
       else high = middle
     }
+    // The segment is the one before `low`. If `low` is 0, there is none, and the slice is empty.
     const [foundLine, , source = -1, ownLine = 0, ownColumn = 0] = segments.subarray(
       FIELDS * Math.max(0, low - 1),
       FIELDS * low

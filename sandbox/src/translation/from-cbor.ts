@@ -108,6 +108,8 @@ class Translation {
 
   #argument(first: number): number {
     const short = first & 0x1f
+    // Below 24, the low five bits are the argument itself. 24 to 27 say that it follows in 1, 2, 4
+    // or 8 bytes.
     if (short < 24) return short
     if (short > 27) throw UNUSUAL
     let argument = 0
@@ -133,6 +135,7 @@ class Translation {
 
   #float(first: number): number {
     if (first < SIMPLE.half || first > SIMPLE.double) throw UNUSUAL
+    // Half, single and double precision take 2, 4 and 8 bytes.
     const length = 2 << (first - SIMPLE.half)
     for (let index = 0; index < length; index++) float.setUint8(index, this.#input.byte())
     if (first === SIMPLE.half) return halfFloat(float.getUint16(0))
@@ -272,6 +275,8 @@ class Translation {
     const cbor = this.#input.bytes
     let start = this.#input.take(this.#expect(MAJOR.bytes))
     while (start < this.#input.at && cbor[start] === 0) start++
+    // QuickJS writes two's complement. That takes a further byte if the top bit would be read as
+    // the sign, and for -1, which has no bytes in CBOR.
     const needsSign = start === this.#input.at ? isNegative : cbor[start]! >= 0x80
     const length = this.#input.at - start + Number(needsSign)
     if (length > BIGINT_BYTES) throw UNUSUAL

@@ -177,6 +177,7 @@ class Translation {
     }
     if (tag !== TAG.float) throw UNUSUAL
     const value = this.#input.float()
+    // `fromCbor` would write this number as an integer.
     if ((value | 0) === value) this.isCanonical = false
     return value
   }
@@ -229,6 +230,7 @@ class Translation {
   #text(to: Sink): void {
     const head = this.#unsigned()
     const isWide = (head & 1) === 1
+    // `head` is twice the number of characters, plus 1 if each of them takes two bytes.
     const start = this.#input.take(isWide ? head - 1 : head >>> 1)
     if (!isWide) {
       const before = to.length
@@ -238,6 +240,7 @@ class Translation {
     }
     const text = this.#input.buffer.toString(isWide ? 'utf16le' : 'latin1', start, this.#input.at)
     if (!text.isWellFormed()) throw UNUSUAL
+    // `fromCbor` would write this text with one byte for each character.
     if (isWide && !WIDE.test(text)) this.isCanonical = false
     const length = Buffer.byteLength(text)
     writeHead(to, MAJOR.text, length)
@@ -362,6 +365,7 @@ function writeHead(to: Sink, major: number, argument: number): void {
     bytes[to.length++] = (major << 5) | argument
     return
   }
+  // The argument follows the first byte, in `2 ** size` bytes.
   const size = argument < 2 ** 8 ? 0 : argument < 2 ** 16 ? 1 : argument < 2 ** 32 ? 2 : 3
   bytes[to.length++] = (major << 5) | (24 + size)
   if (size === 3) to.length = bytes.writeUInt32BE(Math.floor(argument / 2 ** 32), to.length)

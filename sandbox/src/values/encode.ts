@@ -216,6 +216,7 @@ function writeBigint(value: bigint, depth: number): void {
   if (magnitude >> BigInt(BIGINT_BYTES * 8 - 1) !== 0n) {
     throw invalid(depth, `is a big integer of more than ${BIGINT_BYTES} bytes`)
   }
+  // These bytes leave room for the sign bit.
   const length = Math.floor(magnitude.toString(2).length / 8) + 1
   spend(length)
   const digits = BigInt.asUintN(length * 8, value)

@@ -87,6 +87,7 @@ export function fromBase64(
 function afterSpace(text: string, from: number): number {
   for (let at = from; at < text.length; at++) {
     const code = text.charCodeAt(at)
+    // These are space, tab, line feed, form feed and carriage return.
     if (code !== 32 && code !== 9 && code !== 10 && code !== 12 && code !== 13) return at
   }
   return text.length

@@ -32,6 +32,7 @@ const [BOUNDARY, NAME, FILENAME] = [parameter('boundary'), parameter('name'), pa
 /** The names and the values of a URL-encoded form. */
 export function parseUrlencoded(body: Uint8Array, { spend }: Services): Value {
   spend(ENCODED_STEPS * body.length)
+  // As Latin-1, each byte is one character. A byte order mark and a `?` at the start are dropped.
   const fields = Buffer.from(body)
     .toString('latin1')
     .replace(/^(?:\xef\xbb\xbf)?\??/, '')
@@ -48,6 +49,7 @@ export function parseUrlencoded(body: Uint8Array, { spend }: Services): Value {
   const values: string[] = []
   for (const field of fields) {
     if (field === '') continue
+    // A field without `=` is a name with an empty value.
     const at = `${field}=`.indexOf('=')
     names.push(decoded(field.slice(0, at)))
     values.push(decoded(field.slice(at + 1)))
@@ -118,6 +120,7 @@ function parameterOf(header: string, pattern: RegExp): string | undefined {
   return inQuotes ?? plain
 }
 
+// Browsers escape line ends and double quotes in the names of fields and files, and nothing else.
 function unescaped(name: string): string {
   return name.replace(/%0A/gi, '\n').replace(/%0D/gi, '\r').replaceAll('%22', '"')
 }

@@ -87,6 +87,7 @@ const NUMBERS = ['x', 'y', 'n', 'e', 'd', 'p', 'q', 'dp', 'dq', 'qi']
 /** @returns the key as a JWK, and what its `algorithm` shows */
 export function importKey(request: CryptoRequest, spend: Spend): Value {
   const [format, name] = [request.text('format'), request.text('name')]
+  // `name` is the algorithm. All algorithms other than ECDSA and Ed25519 use RSA keys.
   const curve = name === 'ECDSA' ? request.text('curve') : name === 'Ed25519' ? name : 'RSA'
   const family = familyOf(curve)
   if (format !== 'jwk') spend(DER_STEPS + family.steps)
@@ -105,6 +106,7 @@ export function importKey(request: CryptoRequest, spend: Spend): Value {
       details: { modulusLength: key.asymmetricKeyDetails?.modulusLength ?? 0, publicExponent }
     }
   } catch (error) {
+    // A trap means that the steps have run out, and a DOMException already has the right name.
     if (error instanceof WebAssembly.RuntimeError || error instanceof DOMException) throw error
     throw new DOMException(
       `this is no ${curve} key in the format ${format}: ${(error as Error).message}`,
@@ -152,6 +154,8 @@ export function verifyWithPair(request: CryptoRequest, spend: Spend): boolean {
   const [hash, key] = schemeOf(request, spend)
   const [data, signature] = [request.bytes('data'), request.bytes('signature')]
   if (hash !== null) return verify(hash, data, key, signature)
+  // Only Ed25519 has no hash. `verifySmallOrder` decides on signatures that involve a point of
+  // small order, and leaves all others to OpenSSL.
   const point = Buffer.from(String(key.key.export({ format: 'jwk' }).x), 'base64url')
   return (
     verifySmallOrder(point, data, signature, () => spend(SMALL_ORDER_STEPS)) ??
@@ -176,6 +180,7 @@ function schemeOf(request: CryptoRequest, spend: Spend) {
 
 function keyOf(jwk: PlainObject, spend: Spend): KeyObject {
   spend(checked(jwk).steps)
+  // Only a private key has the field `d`.
   return (jwk.d === undefined ? createPublicKey : createPrivateKey)({ key: jwk, format: 'jwk' })
 }
 
@@ -214,6 +219,7 @@ function decode(
   if (bytes.length > derBytes) throw new Error('it is too large')
   const der = Buffer.from(bytes)
   if (format === 'raw' && kty !== 'RSA') {
+    // A raw public key is wrapped as SPKI. The 0 says that the bit string has no unused bits.
     const bits = tagged(BIT_STRING, Uint8Array.of(0), der)
     const key = tagged(SEQUENCE, Buffer.from(identifier, 'hex'), bits)
     return createPublicKey({ key, format: 'der', type: 'spki' })

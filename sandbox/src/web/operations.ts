@@ -132,6 +132,7 @@ export function operate([name, ...operands]: readonly Value[], services: Service
     case 'subtle':
       return settled(() => subtle(operands, services), services)
     case 'random':
+      // In a workflow's turn the host numbers the draws. Otherwise the guest passes the number.
       return randomBytes(countOf(first), services.nextDraw() ?? countOf(second), services)
     default:
       return operateForRun(name, operands, services)
@@ -178,6 +179,8 @@ function incompleteUtf16(bytes: Uint8Array): number {
 
 // Punycode and normalisation take quadratic time in the length of an international host name.
 function urlSteps(url: string): number {
+  // This takes the scheme and the host, without the tabs and line ends that a URL parser ignores. A
+  // host is international if it has more than printable ASCII, an escape, or Punycode (`xn--`).
   const [authority = ''] = /^[^/?#]*[/\\]*[^/?#]*/.exec(url.replace(/[\t\n\r]/g, '')) ?? []
   const isInternational = /[^ -~]|%|xn--/i.test(authority)
   return URL_STEPS * url.length + (isInternational ? 10 * authority.length ** 2 : 0)

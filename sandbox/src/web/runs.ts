@@ -80,6 +80,7 @@ const FRAME = /\.[cm]?[jt]sx?:\d{1,9}:\d{1,9}\)/
 function digestOf(value: Value): { digest: string; hasStack: boolean } {
   let hasStack = false
   const text = JSON.stringify(value, function (this: Record<string, unknown>, key, part: unknown) {
+    // `part` is the result of `toJSON`, if the value has that method. `own` is the value itself.
     const own = this[key]
     if (own instanceof Uint8Array) {
       hasStack ||= FRAME.test(

@@ -80,6 +80,7 @@ function derive(request: CryptoRequest, spend: Services['spend']): Uint8Array {
   const key = request.bytes('material')
   const salt = request.bytes('salt')
   const length = request.count('length')
+  // A block is as long as a digest, so the empty text is hashed to learn that length.
   const blocks = Math.ceil(length / hash(digest, '', 'buffer').length)
   if (request.text('name') === 'HKDF') {
     const info = request.bytes('info')

@@ -140,6 +140,7 @@ export class Queue {
   #pull() {
     const isWanted = this.#reads.length > 0 || this.#room > 0
     if (!isWanted || this.#isClosing || this.state !== 'readable' || !this.#source.pull) return
+    // A pull that is wanted while another is pending is only noted. `#afterSource` then makes it.
     this.#pullsAgain = this.#isPulling
     if (this.#isPulling) return
     this.#isPulling = true

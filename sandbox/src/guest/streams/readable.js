@@ -104,6 +104,9 @@ export class ReadableStream {
     return this.values(options)
   }
   tee() {
+    // A pull of either branch reads one chunk, and passes it to both. `open` has the controllers of
+    // the branches that are not cancelled. The source is cancelled only after both are, with both
+    // reasons.
     const reader = this.getReader()
     /** @type {Set<SourceController>} */
     const open = new Set()

@@ -45,6 +45,7 @@ export class TransformStream {
         return output.desiredSize
       },
       enqueue(chunk) {
+        // Each chunk uses up the demand, so the next write waits for another pull.
         const served = wanted
         wanted = deferred()
         served.resolve()

@@ -34,6 +34,7 @@ export class Blob {
     }
     Object.defineProperty(this, BYTES, { value: bytes })
     const type = `${options?.type ?? ''}`
+    // As the standard says, a type with anything but printable ASCII counts as empty.
     this.#type = /^[ -~]*$/.test(type) ? type.toLowerCase() : ''
   }
   get size() {
@@ -98,6 +99,7 @@ const entryOf = (name, value, filename) => {
     if (filename !== undefined) throw new TypeError('only a Blob has a file name')
     return [key, `${value}`.toWellFormed()]
   }
+  // A blob becomes a file. Passed as the options, it supplies its `type` and any `lastModified`.
   const isKept = value instanceof File && filename === undefined
   return [key, isKept ? value : new File([value], filename ?? 'blob', value)]
 }

@@ -49,6 +49,7 @@ export class Body {
       const isStream = content instanceof ReadableStream
       if (body.bodyUsed || (isStream && content.locked))
         throw new TypeError('the body has been read already')
+      // A missing body never counts as used. Bytes are copied by `slice`, and a stream by `tee`.
       if (!isCopy) body.#isUsed = content !== null
       if (!isCopy || !isStream)
         return isCopy && content ? /** @type {Uint8Array} */ (content).slice() : content

@@ -52,6 +52,7 @@ const shell = (value, copies) => {
     return Object.defineProperty(new (ERRORS[value.name] ?? Error)(value.message), 'stack', {
       value: value.stack
     })
+  // The tag of a view is the name of its class. A DataView has no `length`.
   if (ArrayBuffer.isView(value))
     return new globalThis[/** @type {Uint8Array} */ (value)[Symbol.toStringTag]](
       /** @type {ArrayBuffer} */ (clone(value.buffer, copies)),
@@ -60,6 +61,8 @@ const shell = (value, copies) => {
     )
   if ([Boolean, Number, String, BigInt].some((kind) => value instanceof kind))
     return Object(value.valueOf())
+  // An instance of the program's own class becomes a plain object. Built-ins that cannot be cloned,
+  // such as a Promise, are recognised by their tag.
   return value[Symbol.toStringTag] === undefined ? {} : refuse('a ' + value[Symbol.toStringTag])
 }
 
@@ -108,6 +111,7 @@ export default {
     if (!moved.every((buffer) => buffer instanceof ArrayBuffer))
       throw failure('DataCloneError', 'only an ArrayBuffer can be transferred')
     const copy = clone(value, new Map())
+    // The buffers have been copied like any other. `transfer` detaches the originals.
     for (const buffer of moved) attached(buffer).transfer(0)
     return copy
   }

@@ -32,6 +32,7 @@ const inspect = (value, parents) => {
   if (typeof value === 'bigint') return value + 'n'
   if (typeof value === 'function') return '[Function: ' + (value.name || 'anonymous') + ']'
   if (typeof value !== 'object' || value === null) return String(value)
+  // An error is shown with its stack, without the frames of the sandbox's own scripts.
   if (value instanceof Error)
     return (value + '\n' + (value.stack ?? ''))
       .split('\n')
@@ -96,6 +97,8 @@ const print = (...parts) => {
       : rest.length === 0
         ? all
         : (SPECIFIERS[letter] ?? SPECIFIERS.s)(/** @type {string} */ (rest.shift()))
+  // If the first of several arguments is a string, its specifiers, such as `%s`, use up the next
+  // ones.
   const first =
     typeof parts[0] === 'string' && rest.length > 0
       ? [parts[0].replace(/%([sdifjoOc%])/g, /** @type {() => string} */ (fill))]

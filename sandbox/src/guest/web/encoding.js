@@ -65,6 +65,7 @@ export class TextDecoder {
     bytes.set(this.#rest)
     bytes.set(chunk, this.#rest.length)
     const isStream = Boolean(options?.stream)
+    // Only a byte order mark at the very start of a stream is dropped.
     const keepsBOM = this.#ignoreBOM || this.#hasBegun
     // The text and the number of bytes read, or null for invalid bytes.
     const decoded = host(

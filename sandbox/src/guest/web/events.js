@@ -83,6 +83,8 @@ class EventTarget {
     const { once, signal } = options ?? {}
     if (!listener || signal?.aborted) return
     const listeners = this.#listeners.get(type) ?? new Map()
+    // With `followsDom`, a listener whose signal has aborted is removed only here, or at the next
+    // dispatch. Older bundles remove it through a listener on that signal.
     if (listeners.get(listener)?.signal?.aborted) listeners.delete(listener)
     if (!listeners.has(listener))
       this.#listeners.set(type, listeners.set(listener, { once, signal: followsDom && signal }))
@@ -221,6 +223,7 @@ export class AbortSignal extends EventTarget {
   }
   constructor() {
     super()
+    // In older bundles `onabort` is a plain property, which is called before all other listeners.
     if (followsDom) return
     Object.defineProperty(this, 'onabort', {
       value: null,

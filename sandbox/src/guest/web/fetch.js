@@ -45,6 +45,7 @@ const optionsOf = async (request) => {
     refuse('SEND_INVALID', `it needs an HTTP URL of at most ${URL_CHARACTERS} characters`)
   if (!METHODS.includes(method))
     refuse('SEND_INVALID', `the method is one of ${METHODS.join(', ')}`)
+  // Each header takes four more bytes, for `: ` and the line end.
   const size = headers.reduce((sum, [name, value]) => sum + name.length + value.length + 4, 0)
   if (size > HEADERS_BYTES || headers.some(([, value]) => /[^\t -~\x80-\xff]/.test(value)))
     refuse(
@@ -142,6 +143,8 @@ async function fetch(input, init) {
       Object.defineProperty(response, name, { value })
     resolve(response)
   }
+  // The engine calls back for each part of the response. The first has `head`, unless the request
+  // has failed, and all but the last have `more`.
   const abort = perform(options, ({ head, body: bytes, error, more }) => {
     isOpen = more === true
     if (!isOpen) stop()

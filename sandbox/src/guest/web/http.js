@@ -33,6 +33,7 @@ export class Request extends Body {
       throw new TypeError('the URL of a request cannot have a user')
     if (!TOKEN.test(given) || /^(connect|trace|track)$/i.test(given))
       throw new TypeError(`${given} is not allowed as a method`)
+    // The Fetch standard puts only these methods in capitals, and leaves `patch` as it is.
     const method = /^(delete|get|head|options|post|put)$/i.test(given) ? given.toUpperCase() : given
     const content = body ?? (base ? take(base, false) : null)
     if (content !== null && (method === 'GET' || method === 'HEAD'))

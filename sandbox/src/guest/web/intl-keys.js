@@ -74,6 +74,7 @@ export const short = (value) => {
  */
 export const number = (value) => {
   const found = +(/** @type {number} */ (value))
+  // `found - found` is 0 only for a finite number.
   return found - found !== 0 ? `${found}` : Object.is(found, -0) ? '-0' : found
 }
 

@@ -113,6 +113,7 @@ let recent = { locales: undefined, names: [], values: [], key: DEFAULT_KEY }
  */
 const recentKey = (locales, options) => {
   let count = 0
+  // A list of locales may have been changed since the last call, so it never counts as the same.
   let isSame = locales === recent.locales && typeof locales !== 'object' && options !== null
   for (const name in options)
     isSame &&= name === recent.names[count] && options[name] === recent.values[count++]

@@ -87,6 +87,7 @@ export const using = (algorithm, key, usage) => {
 
 /** @type {Import} */
 const importSecret = (format, data, name, algorithm, extractable, usages) => {
+  // `isDerived`: the key is one of PBKDF2 or HKDF, from which other keys are derived.
   const isDerived = USAGES[name] === DERIVING
   if (format !== 'raw' && (format !== 'jwk' || isDerived))
     throw unsupported('format ' + format + ' for ' + name)
@@ -126,6 +127,7 @@ const importOfPair = (format, data, name, algorithm, extractable, usages) => {
  * @param {KeyAlgorithm} algorithm
  */
 export const jwkAlgorithm = ({ name, hash, length }) => {
+  // Examples are `A256GCM`, `HS256` and `RS512`. `slice(4)` drops the `SHA-` of the hash's name.
   if (name === 'AES-GCM') return 'A' + length + 'GCM'
   return (
     hash && { HMAC: 'HS', 'RSA-PSS': 'PS', 'RSASSA-PKCS1-v1_5': 'RS' }[name] + hash.name.slice(4)

@@ -17,8 +17,10 @@ export default {
     },
     randomUUID() {
       const bytes = random('crypto.randomUUID()', 16)
+      // These bits mark a UUID of version 4, in the standard variant.
       bytes[6] = (bytes[6] & 0x0f) | 0x40
       bytes[8] = (bytes[8] & 0x3f) | 0x80
+      // A hyphen goes before the bytes 4, 6, 8 and 10. Adding 256 pads each byte to two digits.
       let id = ''
       for (let index = 0; index < 16; index++)
         id +=

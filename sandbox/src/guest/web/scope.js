@@ -21,6 +21,8 @@ const FirstException = class DOMException extends Error {
    * @param {Error} value
    */
   static [Symbol.hasInstance](value) {
+    // Here `DOMException` names this class, not the import. Unlike its subclasses, it also claims
+    // the ordinary errors that have one of the NAMES.
     // biome-ignore-start lint/complexity/noThisInStatic: it may be a subclass
     if (Object.prototype.isPrototypeOf.call(this.prototype, value)) return true
     return this === DOMException && value?.constructor === Error && NAMES.test(value.name)

@@ -11,6 +11,7 @@ const { at, set } = TYPED
 
 /** @param {unknown} array */
 const checkArray = (array) => {
+  // The built-in getter of the tag gives the array's real type, whatever its prototype is.
   if (Reflect.get(TYPED, Symbol.toStringTag, array) !== 'Uint8Array')
     throw new TypeError('not a Uint8Array')
 }

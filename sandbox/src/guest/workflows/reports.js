@@ -78,8 +78,8 @@ const storable = (value, name) => {
     const fault = faultOf(part)
     if (fault !== undefined) throw invalid(fault)
     if (++items > REPORT.bytes) throw tooLarge()
-    // An item counts as 12 bytes, and each character or byte in it as 3. The size of a bigint is
-    // not estimated: it makes the host measure the whole value.
+    // An item counts as 12 bytes, and each character or byte in it as 3. A bigint has no such
+    // bound, and counts as the whole limit.
     mostBytes += typeof part === 'bigint' ? REPORT.bytes : 12
     if (typeof part === 'string' || part instanceof Uint8Array) mostBytes += 3 * part.length
     if (typeof part !== 'object' || part === null || part instanceof Uint8Array) return part
