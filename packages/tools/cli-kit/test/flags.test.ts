@@ -23,6 +23,7 @@ test('each flag sets its own option, and only within its bounds', () => {
   for (const [name, row] of Object.entries(ALL)) {
     const flag = row.flag.split(' ')[0] as string
     const sets = (value: unknown, ...args: string[]) =>
+      // The placement is the only default that the parser fills in.
       assert.deepEqual(parse(flag, ...args), { placement: 'xor', [name]: value })
     if (row.type === 'switch') sets(true)
     else if (row.type === 'list') sets(['a', 'b', 'c'], 'a, b', flag, 'c')

@@ -26,6 +26,10 @@ import { lockFolder } from '../src/backup/lock.ts'
 import { captured } from './captured.ts'
 import { startProxy } from './proxy.ts'
 
+/**
+ * Starts a node behind a proxy. A write needs all `n` copies.
+ * @param first the node to join
+ */
 async function startNode(t: TestContext, n = 1, first?: HalleyNode, r = 1) {
   const node = await createNode({ n, r, w: n, workers: 0, bootstrap: first?.addresses() ?? [] })
   t.after(() => node.stop())
@@ -51,6 +55,7 @@ async function keysIn(folder: string): Promise<string[]> {
   return (await Array.fromAsync(readCopies(readBackup(folder).copies))).map(({ key }) => key).sort()
 }
 
+/** Makes a copy look older than the six hours for which recent copies are kept. */
 function age(copy: string): void {
   utimesSync(join(copy, 'halley.mdb'), 0, 0)
 }
@@ -414,6 +419,7 @@ test('a frequent --resume keeps changed and deleted objects for six hours, unles
     await resume()
   }
   const [first, ...later] = asidesIn(folder) as [string, ...string[]]
+  // Four of the five changes have set a copy aside. The addition loses nothing, so it needs none.
   assert.equal(later.length, 3)
   await captured('restore', first, '--no-save', ...at)
   const restored = [node.get('changed'), node.get('deleted'), node.ordered.get('ordered')]
@@ -424,6 +430,7 @@ test('a frequent --resume keeps changed and deleted objects for six hours, unles
   assert.deepEqual(asidesIn(folder), later)
 
   const { size } = fs.statSync(join(folder, id, 'halley.mdb'))
+  // The fake disk holds four copies, and a backup wants room for two more.
   t.mock.method(fs, 'statfsSync', () => ({ bsize: size, bavail: 4 - copiesIn(folder) }))
   syncBuiltinESMExports()
   t.after(() => {

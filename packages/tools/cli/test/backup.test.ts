@@ -92,6 +92,7 @@ test('a restore of one key reads no other object, and checks the pages of the co
     syncBuiltinESMExports()
   })
   const restored = await target.run('restore', backup, 'wanted', 'box/a', '--no-save')
+  // The three are `box/a`, and `wanted` in both key spaces.
   assert.equal(restored.out, 'imported 3 objects', restored.err)
   assert.equal((await target.node.classes.call('box', 'a', 'add')).value, 2)
   const isOther = (data: unknown) => data instanceof Uint8Array && Buffer.from(data).includes(other)
@@ -224,6 +225,7 @@ test('after a restore, inspections, watchers, conditions, groups and a recovery 
   const { value: seen } = await watch.next()
   const ifMatch = seen?.context ?? assert.fail()
   const { revision = 0 } = await ordered.set('lock', 'Ben', { ifMatch })
+  // A raised revision is derived from the clock, so it is this large.
   assert.ok(revision > 2 ** 40)
   await assert.rejects(ordered.set('lock', 'Cat', { ifMatch }), { code: 'PRECONDITION_FAILED' })
   const { value: changed } = await watch.next()

@@ -337,7 +337,9 @@ test('tracker: lists, settings and keys by command, which only an operator may c
     const asked = `info_hash=${character.repeat(20)}&peer_id=${'p'.repeat(20)}&port=7001&left=0&uploaded=${uploaded}`
     return (await fetch(`http://${started.bittorrent.tracker}${path}?${asked}`)).text()
   }
+  // The info-hashes that `announce` sends for 'a' and 'b', in hex.
   const [a, b] = ['61'.repeat(20), '62'.repeat(20)]
+  // More than one page of the list, which has 10,000.
   const many = Array.from({ length: 12_000 }, (_, at) => at.toString(16).padStart(40, '0'))
   await writeFile(list, `\ufeff# allowed\r\n${a} - Amélie\r\n${many.join('\r\n')}`)
   assert.match(
@@ -397,6 +399,7 @@ test('tracker: lists, settings and keys by command, which only an operator may c
     ['GET', 'tracker/feed'],
     ['DELETE', 'tracker/object'],
     ['GET', 'ordered/halley:tracker%2Ffeed'],
+    // `%68` is an encoded 'h', so this is a key with the prefix `halley:` too.
     ...['GET', 'DELETE'].map((one) => [one, 'objects/%68alley:tracker%2Fpolicy'])
   ])
     assert.equal(
@@ -423,6 +426,7 @@ test('tracker: lists, settings and keys by command, which only an operator may c
   )
   assert.match(await tracker('swarms'), new RegExp(`${a} +1 +0 +0`))
   assert.match(await tracker('keys'), new RegExp(`${key} +valid +20\\S+ +1,234 +0`))
+  // ABCDEF are the bytes of the peer that the deployed object returns: 65.66.67.68, port 0x4546.
   assert.match(await announce(`/${key}/announce`, 'a'), /5:peers6:ABCDEF/)
   await tracker('deploy', '--remove')
   assert.match(await announce(`/${key}/announce`, 'a'), /5:peers0:/)

@@ -146,6 +146,7 @@ test('a class is deployed, called, upgraded, rolled back and removed', async (t)
       assert.equal((await captured('call', name, 'a', 'add', '5', '--node', proxy.url)).out, '5')
       assert.equal(await node.object(name, 'a').read!(), 5)
     }
+    // Each of the two calls was sent twice.
     assert.equal(proxy.seen.length, 4)
   })
 

@@ -10,7 +10,9 @@ import { running } from './captured.ts'
 
 /**
  * The folder that is chosen, and the warning, if these folders have a database. All paths are
- * relative to one folder.
+ * relative to one folder, in which `link` is a symbolic link to `lib`.
+ * @param flags the values of `--data`
+ * @param configured the folder that the settings file `lib/node.json` names
  */
 function choice(t: TestContext, databases: string[], flags: string[], configured?: string) {
   const root = temporaryFolder(t)

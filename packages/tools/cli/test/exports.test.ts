@@ -138,7 +138,9 @@ test('small objects are imported in batches, and alone where a batch fails', asy
 test('a state may come as CBOR, if it is a valid value', async (t) => {
   const { imported, url } = await served(t)
   const cbor = (hex: string) => Buffer.from(hex, 'hex').toString('base64')
+  // Not a text, no bytes, an array that is cut off, two values, and a map with a repeated key.
   const bad = [1, '', cbor('82'), cbor('0101'), cbor('a2616101616102')].map((cbor) => ({ cbor }))
+  // The first version is `{ a: 1 }`.
   const versions = [{ cbor: cbor('a1616101') }, { cbor: cbor('01'), value: 1 }, ...bad]
   const body = JSON.stringify({
     objects: versions.map((version, at) => ({ key: `${at}`, ...version }))
@@ -178,6 +180,7 @@ test('one bad object does not spoil its batch', async (t) => {
   for (const body of [
     { objects: [1] },
     { objects, key: 'a' },
+    // One more than a batch may have.
     { objects: Array(513).fill(objects[0]) }
   ])
     assert.equal((await post(body)).status, 400)

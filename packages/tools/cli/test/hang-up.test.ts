@@ -75,6 +75,14 @@ const { outlivesTerminal }: { outlivesTerminal(begun: string | undefined, proc: 
 
 test('nohup and services are recognized, and a terminal is not mistaken for them', async (t) => {
   const proc = temporaryFolder(t)
+  /**
+   * Asks `outlivesTerminal` about a fake /proc/self of process 42.
+   * @param session 42 if the process leads its session
+   * @param terminal the device number of its terminal: 34,816 for /dev/pts/0, or 0 for none
+   * @param flags those of its standard input, in octal. A last digit of 1 means write-only, which
+   *   is how nohup leaves it.
+   * @param input the file that its standard input is
+   */
   const told = async (session: number, terminal: number, flags: string, input: string) => {
     const folder = join(proc, `${session} ${terminal} ${flags} ${input.replaceAll('/', '-')}`)
     for (const name of ['fd', 'fdinfo']) await mkdir(join(folder, name), { recursive: true })

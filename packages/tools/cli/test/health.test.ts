@@ -109,6 +109,7 @@ test('a lost majority is stated once', async (t) => {
   await second.libp2p.stop()
   await until(async () => (await first.ordered.groups()).every(({ state }) => state === 'lost'))
   const { out } = await captured('health', '--node', url)
+  // Each phrase appears exactly once.
   for (const words of ['no majority', 'halley recover'])
     assert.equal(out.split(words).length, 2, out)
 })

@@ -174,6 +174,7 @@ test('an undo keeps what is written meanwhile to objects without a class', async
     ]).then(pass)
   }
   const { code, err } = await captured('undo', '--yes', '--saves', saves, '--node', proxy.url)
+  // The proxy writes three keys in each of the two key spaces.
   assert.match(err, /6 objects have changed during the undo.*old, written/)
   assert.equal(code, 0)
   for (const store of stores) {
@@ -295,6 +296,7 @@ test('a refused request changes nothing', async (t) => {
   await other.node.classes.deploy('tally', { code: await counterCode(1) })
   const conflicting = await other.exported()
 
+  /** All that a refused request could have changed. */
   const visible = async () => ({
     ordered: await Promise.all(
       (await exported())

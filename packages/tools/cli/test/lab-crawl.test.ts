@@ -26,6 +26,7 @@ test('a Mainline network is crawled from one of its nodes', async (t) => {
   t.after(() => Promise.all(nodes.map(destroy)))
   const address = (at: number) => `127.0.0.1:${nodes[at]?.address().port}`
   for (let at = 0; at < NODES; at++)
+    // The nodes join as a binary tree, so the crawl has to find most of them through others.
     nodes.push(await foreignNode(at === 0 ? [] : [address(at >> 1)]))
   const out = join(temporaryFolder(t), 'crawl')
   const crawled = await captured(
@@ -70,6 +71,8 @@ test(
     for (let at = 0; at < 35; at++) {
       const id = randomBytes(20)
       const bit = 0x80 >> (at % 5)
+      // The id shares exactly its first `at % 5` bits with the gateway's, which spreads the clients
+      // over five buckets.
       id[0] = ((own!.id[0]! ^ bit) & -bit) | (id[0]! & (bit - 1))
       const client = await rawClient(gateway.addresses[0]!, { id, from: `127.0.0.${2 + at}` })
       t.after(() => client.close())

@@ -107,6 +107,7 @@ test('the bundle is small, and is built again only when a source has changed', a
   const builds = join(checkout, 'node_modules/.cache/halley/program')
   const help = () =>
     spawnSync(process.execPath, [join(checkout, 'packages/tools/cli/bin/halley.js'), '--help'])
+  // The second run uses the build of the first.
   for (const count of [1, 1]) {
     const { status, stderr } = help()
     assert.deepEqual([status, stderr.toString()], [0, ''])

@@ -191,6 +191,7 @@ test('a load that is killed while answers are missing is continued, and no call 
   const proxy = await startProxy(t, url)
   let lost = 0
   proxy.handle = (_, response, pass) => {
+    // After 50 requests, the calls still reach the node, but their answers are lost.
     if (proxy.seen.length > 50) Object.assign(response, { write: () => true, end: () => lost++ })
     pass()
   }

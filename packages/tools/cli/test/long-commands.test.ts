@@ -52,6 +52,7 @@ function refuse(proxy: FaultyProxy, isRefused: (path: string) => boolean): void 
 test('odd keys pass unchanged through every long command, while the proxy loses requests', async (t) => {
   const [from, to, restored] = [await served(t), await served(t, false), await served(t, false)]
   for (const { proxy } of [from, to, restored]) {
+    // The first request for each path fails: with a 502 and with a broken connection, in turns.
     const failed = new Set<string>()
     proxy.handle = (path, response, pass) => {
       if (failed.has(path)) return pass()
@@ -113,6 +114,7 @@ test('an export fetches what the pages skipped, and fails if that was there befo
     const page = await listed(options)
     return { ...page, keys: page.keys.map((key) => ({ ...key, writtenAt: 1 })) }
   }
+  // The export has two pages, and each has skipped two objects.
   assert.match((await run('export', file)).err, /listing skipped 4 .*\(EXPORT_INCOMPLETE\)/)
   assert.match((await run('import', `${file}.incomplete`, 'id')).err, /may lack objects/)
   await assertWhole(file)
@@ -158,6 +160,7 @@ test('the check of an import sends the node only the lines that it might refuse'
 
   const checked = t.mock.method(node, 'import')
   assert.equal((await importWith('{"key": "no-class/k", "value": {"a": [1]}}')).code, 0)
+  // Only the first batch, of 128 lines, was sent for the check.
   assert.equal(checked.mock.calls.filter((call) => call.arguments[2]?.dryRun).length, 128)
 })
 

@@ -68,6 +68,8 @@ test('a command whose answer is lost has one effect on an ordered object', async
   await node.ordered.put('counter', { code: COUNTER })
   const proxy = await startProxy(t, url)
   proxy.handle = (_, response, pass) => {
+    // The first attempt reaches the node and loses its answer. The second gets a 502. The third
+    // passes.
     if (proxy.seen.length === 1) response.writeHead = () => response.destroy()
     if (proxy.seen.length === 2) return badGateway(response)
     pass()
@@ -198,6 +200,7 @@ test('try and dev run an object as an ordered one, and show what is refused', as
     colour: false,
     input
   })
+  // `put 0` prints the count. After the split, at least one of the three puts finds no majority.
   assert.match(out.join(' '), /^1 2 3( 4)?$/, err.join('\n'))
   assert.match(err.join('\n'), /ORDERED_UNSUPPORTED.*NO_MAJORITY/s)
 })

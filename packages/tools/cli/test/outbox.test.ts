@@ -55,6 +55,7 @@ async function bank(t: TestContext) {
     if (typeof body === 'string') return
     const { item } = body as { item: string }
     seen.set(item, (seen.get(item) ?? new Set()).add(request.headers['idempotency-key']))
+    // The path of a webhook chooses the status of its answer, as in `/503`.
     response
       .writeHead(
         request.headers.authorization === TOKEN ? Number(request.url?.slice(1) || 200) : 401
@@ -137,6 +138,10 @@ async function killLeaders(t: TestContext, kills: number, ...flags: string[]): P
       )
     }
   })
+  /**
+   * Waits for so many more acknowledged transfers. The tellers go on for another 30, so that there
+   * is load during whatever the test does next.
+   */
   const work = (transfers: number) => {
     const goal = acknowledged + transfers
     wanted = goal + 30
@@ -166,7 +171,10 @@ async function killLeaders(t: TestContext, kills: number, ...flags: string[]): P
   const items = books.flatMap(({ sent }) => sent.map(([, , item]) => item))
   assert.ok(items.length >= acknowledged)
   assert.deepEqual([...seen.keys()].sort(), items.sort())
+  // A webhook may arrive several times, but always with the same idempotency key.
   assert.ok([...seen.values()].every(({ size }) => size === 1))
+  // Each account has received what each other sent to it, in order, except the refused amounts
+  // of 7.
   for (const [at, { sent }] of books.entries())
     for (const [other, { received }] of books.entries())
       assert.deepEqual(

@@ -175,6 +175,8 @@ test('a dry run shows what the upgrade would do to real instances, and stores no
   assert.equal(code, 1)
   assert.match(err, /would fail for 3 instances.*UPGRADE_FAILED/)
   for (const line of [
+    // Instance aN has the balance N. The upgrade refuses a7 and throws for a28 and a29. Of the
+    // other 27, a0 has the balance 0 already.
     /tried 30 instances: 27 would change, 3 would fail/,
     /27 +the field currency: added +as in a\d+: currency absent → "EUR"/,
     /26 +the field balances: changed +as in a(\d+): balances\.ann \1 → 0/,
@@ -235,6 +237,7 @@ test('a dry run tries the indexes, all steps of a migration, the rules of sends,
   const migrating = (each: string) =>
     `static migrations = migrations({ all: { each: ({ key, value }) => { ${each} } } })`
   const saves = join(temporaryFolder(t), 'saves')
+  /** The exit code of a dry run with this code, followed by its output. */
   const tried = async (text: string, ...flags: string[]) => {
     await save('post.ts', text)
     const { code, out, err } = await deploy('--dry-run', '--saves', saves, ...flags)

@@ -68,6 +68,7 @@ test('a column has the type that it is given, and no number is guessed', async (
     /or use the type point-number for 1,234\.5, or comma-number/
   )
   await assert.rejects(cell('maybe', 'boolean'), /"maybe" in the column x is none of true/)
+  // `1,250` alone is ambiguous. `4,5` in the next row shows that the comma is the decimal mark.
   const [first] = await read('id;x\na;1,250\nb;4,5', new Map([['x', 'number']]))
   assert.equal(first?.fields.x, 1.25)
 })

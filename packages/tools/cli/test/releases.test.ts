@@ -13,6 +13,10 @@ import { captured } from './captured.ts'
 
 const LOOPBACK = { host: '127.0.0.1', port: 0 }
 
+/**
+ * A class whose `add` returns `[edition, count]`, so a call shows which code runs, and on which
+ * state.
+ */
 const counter = (edition: number, more = '') =>
   `export default class { count = 0; add() { return [${edition}, ++this.count] } ${more} }`
 

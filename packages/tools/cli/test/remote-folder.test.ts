@@ -6,6 +6,7 @@ import { remoteFolder } from '../src/node/remote-folder.ts'
 test('a data folder on a network file system causes a warning, even before it exists', () => {
   const typeOf = (folder: string) => {
     if (folder.endsWith('new')) throw new Error('ENOENT')
+    // The types of NFS, of SMB (0xff534d42 as a signed number), and of ext4.
     return folder.startsWith('/nfs') ? 0x6969 : folder === '/smb' ? -11_317_950 : 0xef53
   }
   assert.equal(

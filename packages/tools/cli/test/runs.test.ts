@@ -178,6 +178,7 @@ test('runs are started, followed and operated', async (t) => {
       counts.map((name) =>
         Number(new RegExp(`^halley_${name}_total\\S* (\\d+)`, 'm').exec(metrics)?.[1])
       ),
+      // The three completed runs have four steps each, and `dropped` and `open` have three.
       [5, 3, 2, 1, 2, 18]
     )
   })

@@ -47,6 +47,7 @@ const OUTCOMES: readonly (readonly [args: string[], decision: string, state: obj
   [['--event', 'put', '--payload', '"me"'], 'keep', { n: 1, by: 'me' }],
   [['--event', 'update', '--incoming', '{"n": 7}'], 'keep', { n: 8 }],
   [['--event', 'timer'], 'keep', { n: 5 }],
+  // In onMerge, `this` is the last sibling, so the sum is 3 + 2 + 3.
   [['--event', 'merge', '--siblings', '[{"n": 2}, {"n": 3}]'], 'keep', { n: 8 }],
   [['--event', 'delete'], 'refuse', { n: 1 }]
 ]
@@ -239,6 +240,7 @@ test('try names the limit that binds first, and takes the limits of a node', asy
   )
   assert.deepEqual(JSON.parse(raised.out).shares[0], {
     limit: 'state',
+    // The text, and 11 bytes for its key and the headers of the encoding.
     used: 200_011,
     allowed: 300_000
   })
@@ -299,6 +301,8 @@ test('try converts, checks and merges crdt fields as a node does', async (t) => 
   assert.match(err, /the state\.count is a fraction/)
   const siblings = '[{"count": 11, "tags": []}, {"count": 13, "tags": ["a", "b"]}]'
   const merged = JSON.parse((await tried('--event', 'merge', '--siblings', siblings, '--json')).out)
+  // From the state with 10 and "a", one sibling has added 1 and removed "a", and the other has
+  // added 3 and "b".
   assert.deepEqual(merged.state, { count: 14, tags: { $object: ['Set', ['b']] } })
   assert.match(
     (await tried('--event', 'merge', '--siblings', siblings)).out,

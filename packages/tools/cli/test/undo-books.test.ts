@@ -35,6 +35,11 @@ const PACE_MS = 20
 const keysOf = (name: string, count: number) =>
   Array.from({ length: count }, (_, at) => `${name}/${at}`)
 
+/**
+ * Starts a node, deploys `files` (the source of each class, by name), and creates the instances
+ * `keys` by letting each earn 1. So an account that exists has 1001, and one that does not reads as
+ * 1000.
+ */
 async function bank(t: TestContext, files: Record<string, string>, keys: readonly string[]) {
   const folder = temporaryFolder(t)
   const node = await createNode({ n: 1, r: 1, w: 1, tuning: { orderedGroups: 2 } })
@@ -64,7 +69,7 @@ async function bank(t: TestContext, files: Record<string, string>, keys: readonl
   }
   const call = async (key: string, method: string, ...args: (string | number)[]) =>
     (await node.classes.call(...(key.split('/') as [string, string]), method, args)).value as number
-  /** When no message is left in an outbox. */
+  /** The balances of `keys`, read once no message is left in an outbox. */
   const balances = async (): Promise<number[]> => {
     const isQuiet = async (key: string) => !(await node.ordered.inspect(key)).outbox?.size
     await until(async () => (await Promise.all(keys.map(isQuiet))).every(Boolean))
@@ -109,6 +114,8 @@ test('the sum stays the same, although money moves during the deploy and the und
   isBusy = false
   await traffic
   const after = await balances()
+  // Account 0 has paid 5 to account 1, and account 2 has paid 70. The transfer of 13 was refused
+  // and refunded, and the 500 came after the save.
   assert.deepEqual(after.slice(0, 3), [996, 1006, 931])
   assert.equal(
     after.reduce((sum, one) => sum + one),
@@ -151,6 +158,7 @@ test('a call during an undo waits for its end, and a deletion is kept too', asyn
   const [, file = ''] =
     /did not go back: account\/1\. "halley import (.+) KEY"/.exec(said) ?? assert.fail(said)
   await write
+  // Account 0 has earned its 7 after the undo. Account 1 stays deleted, so it reads as a new one.
   assert.deepEqual(await balances(), [1008, 1000])
   await halley('import', file, 'account/1')
   assert.deepEqual(await balances(), [1008, 1001])
@@ -308,6 +316,8 @@ test('transfers with another class', async (t) => {
     await balances()
     await call('bank/0', 'earn', 200)
     await halley('undo', '--yes', '--force')
+    // The order is account/0, account/1, bank/0, bank/1. The 5 and the 70 have moved once, both
+    // transfers of 13 were refunded, and bank/0 keeps the 200 that it has earned since.
     assert.deepEqual(await balances(), [996, 1071, 1206, 931])
   })
 })
@@ -317,6 +327,7 @@ test('the undo of a rollout', async (t) => {
   const [inside, outside] = [true, false].map((is) =>
     keys.filter((key) => isInShare(key, 40) === is)
   ) as [string[], string[]]
+  /** The class without the lines that let it send and receive messages. */
   const quiet = (code: string) => code.replace(/^ {2}(?:static senders|transfer).*$/gm, '')
   const { node, url, attempt, halley, deploy, call, balances } = await bank(
     t,
@@ -324,6 +335,7 @@ test('the undo of a rollout', async (t) => {
     keys
   )
   const earnAll = () => Promise.all(keys.map((key) => call(key, 'earn', 10)))
+  /** The balances if the instances in the share are back at 1001, and the others have `kept`. */
   const expected = (kept: number) => keys.map((key) => (inside.includes(key) ? 1001 : kept))
 
   await t.test('leaves the instances outside its share alone, also after a rollback', async () => {
@@ -451,6 +463,7 @@ test('an undo among other deploys', async (t) => {
   })
 })
 
+/** Takes 30 from account 0, waits for the signal `confirm`, and then gives them to account 1. */
 const SALE = `import { comet } from 'halley-dht/object'
 export default async function sale() {
   await comet.object<any>('account', '0').earn(-30)

@@ -408,6 +408,8 @@ test('backups thin out, and leave no gap that is large for its age', async () =>
       }
       const ages = times.map((one) => at - everyMs - one)
       assert.equal(ages.at(-1), 0)
+      // At most the six latest stay, and one for each hour of a day, each day of a week, and each
+      // week of the 30 days.
       assert.ok(times.length <= 6 + 25 + 8 + 5 && ages[0]! <= 30 * DAY && ages[0]! > 20 * DAY)
       for (const [index, age] of ages.slice(0, -1).entries())
         assert.ok(

@@ -95,6 +95,7 @@ test('watch moves on to the next node when the heartbeats stop', async (t) => {
   hanging.handle = (_path, response) =>
     response.writeHead(200, { ...STREAM, 'halley-heartbeat': 20 }).write(':\n\n')
   const program = running(t, ['watch', 'k', '--node', hanging.url, '--node', gateway.url])
+  // The command waits for three heartbeats of 20 ms.
   await program.complains('no answer within 0.06 s')
   await program.says('hello')
 })

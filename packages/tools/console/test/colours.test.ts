@@ -6,6 +6,7 @@ import { test } from 'node:test'
 
 const STYLE = readFileSync(new URL('../src/page/style.css', import.meta.url), 'utf8')
 
+/** A text colour and a colour behind it, by the names of their variables in style.css. */
 const PAIRS = [
   ...['text', 'quiet', 'accent', 'bad', 'code-keyword', 'code-string', 'code-number'].map(
     (text) => [text, 'card']
@@ -25,6 +26,7 @@ const PAIRS = [
   ['quiet', 'warn-soft']
 ] as const
 
+/** The relative luminance of a colour `#rrggbb`, as WCAG 2 defines it. */
 function luminance(hex: string): number {
   const [red = 0, green = 0, blue = 0] = [1, 3, 5]
     .map((at) => Number.parseInt(hex.slice(at, at + 2), 16) / 255)

@@ -36,6 +36,8 @@ test('the console of a tracker shows its swarms', {
   await shoot(page, 'opening')
   await page.getByRole('link', { name: 'Tracker', exact: true }).click()
   await page.getByText('No swarm has peers.').waitFor()
+  // Swarm 'a' gets a seed, and swarm 'b' two leechers. The page shows the info-hashes in hex: 61…
+  // and 62….
   for (const [at, hash] of [...'abb'].entries())
     await fetch(
       `http://${bittorrent.tracker}/announce?info_hash=${hash.repeat(20)}&peer_id=${'p'.repeat(20)}&port=${7001 + at}&left=${at}`
@@ -55,6 +57,8 @@ test('the console of a tracker shows its swarms', {
     fetch(
       `http://${bittorrent.tracker}/announce?info_hash=${hash}&peer_id=-TR4000-${'p'.repeat(12)}&port=${port}&left=0`
     )
+  // This adds 50 swarms, and 50 peers to swarm 'a', so both lists need a second page. The hashes of
+  // the new swarms end with the digits of `at`: 3537 is the hex of '57'.
   for (let at = 10; at < 60; at++)
     await Promise.all([announce(`${'c'.repeat(18)}${at}`, 1), announce('a'.repeat(20), at)])
   await page.getByRole('group', { name: 'Swarms' }).getByText('All').click()
@@ -367,6 +371,7 @@ test('the console shows, changes and tries objects', {
     const failure = page.getByRole('row', {
       name: /^1 seat 12 is taken .* in book, at seats\.ts:3/
     })
+    // `book` was called ten times, eight by the loop and two from the page, and has failed once.
     await page.getByRole('row', { name: /^book 10 1 / }).waitFor()
     await shoot(page, 'failures')
     await failure.getByRole('link').click()

@@ -61,5 +61,6 @@ test('the page finds the positions of nodes that the nodes find', () => {
   }
   for (const [id, position] of Object.entries(known))
     assert.equal(Math.floor(nodePosition(id) * 2 ** 24), position)
+  // The SHA-256 of 'abc' begins with 0xba.
   assert.equal(Math.floor(keyPosition('abc') * 256), 0xba)
 })

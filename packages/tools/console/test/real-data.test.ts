@@ -56,6 +56,7 @@ test('many large groups are listed a few at a time', async () => {
   assert.deepEqual([names.length, hasMore, requests], [10, true, 10])
 })
 
+/** Each difference as its path, followed by what each of the values has there. */
 const found = (...values: unknown[]) =>
   differences(values, 50).map(({ path, values }) => [path, ...values])
 

@@ -357,6 +357,8 @@ test('the console serves its user', { skip: NO_BROWSER, timeout: 500_000 }, asyn
   )
 
   await t.test('the axis of a rate has numbers', async () => {
+    // The charts are drawn on canvases. This records each text that is drawn, and whether it is cut
+    // off at the left edge.
     await page.addInitScript(`{
       const { fillText } = CanvasRenderingContext2D.prototype
       CanvasRenderingContext2D.prototype.fillText = function (text, ...place) {

@@ -52,6 +52,7 @@ test('a schedule counts and deletes only the backups of its cluster, with or wit
     theirs.backUp(folder)
   ])
   const [ourText, theirText] = [readFileSync(ourFile, 'utf8'), readFileSync(theirFile, 'utf8')]
+  /** Writes a backup file that is so many days old, and returns its name. */
   const plant = (days: number, text: string, tag?: string, where = folder): string => {
     const file = backupFile(where, Date.now() - days * DAY, tag ?? '').replace(
       /-\.jsonl$/,
@@ -71,8 +72,10 @@ test('a schedule counts and deletes only the backups of its cluster, with or wit
     plant(53, ''),
     // A damaged file neither delays the next backup, nor takes the place of the last good one.
     plant(0.2, cutShort, ours.tag),
+    // The two latest backups stay at any age: this one, and the one that is made below.
     plant(60, ourText)
   ]
+  // These three are ours and too old, so they are deleted.
   plant(61, ourText)
   plant(62, ourText, ours.tag)
   plant(63, cutShort, ours.tag)
@@ -107,6 +110,7 @@ test('on the disk of the database, the backups that are closest to others make r
     const folder = temporaryFolder(t)
     const files = days.map((age) => backupFile(folder, Date.now() - age * DAY, tag))
     for (const file of files) writeFileSync(file, text)
+    // The first 100 MB are the reserve that backups leave to the database.
     freeBytes = 100_000_000 + fitting * text.length
     await backUp(folder, { yieldsTo })
     return days.filter((_, at) => readdirSync(folder).includes(basename(files[at]!)))
@@ -115,6 +119,8 @@ test('on the disk of the database, the backups that are closest to others make r
   const withoutTiers = days.slice(2)
   assert.deepEqual(await daysLeft(withoutTiers, 2), withoutTiers)
   assert.deepEqual(await daysLeft(withoutTiers, 0.5, elsewhere), withoutTiers)
+  // A backup wants room for two files, so with room for half a file, two have to go. The oldest and
+  // the two latest always stay. Here that leaves only one to delete, which would not be enough.
   assert.deepEqual(await daysLeft([4, 3.5, 3, 2], 0.5), [4, 3.5, 3, 2])
   assert.deepEqual(await daysLeft(days, 0.5), [29, 20, 6, 3, 2])
 })

@@ -31,6 +31,7 @@ test('partners are found by senders, sends and calls of workflows, and through e
       return { name, code, isWorkflow: isWorkflow(code) }
     })
   )
+  // Each row has the deployed classes, and the expected partners of the first of them.
   for (const [names, partners] of [
     ['plain starred handling querying', ''],
     ['plain listed starred', 'listed plain'],

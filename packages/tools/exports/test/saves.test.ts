@@ -11,6 +11,7 @@ test('a list that no command can have written is refused by its name', async (t)
   assert.equal((await save.noted('spared')).size, 0)
   await save.note('spared', ['a'])
   assert.deepEqual([...(await save.noted('spared'))], ['a'])
+  // This extends the file to 512 MiB without writing that much.
   truncateSync(join(save.folder, 'spared.json'), 2 ** 29)
   await assert.rejects(save.noted('spared'), {
     code: 'FILE_UNREADABLE',
