@@ -7,9 +7,10 @@ const HOUR = 3_600_000
 /** What this node's clocks show. */
 const [NOW, WALL] = [1_000, 1_900_000_000_000]
 
+/** A peer's answer that its wall clock shows this time, after a round trip of 0 ms. */
 const showing = (wall: number) => ({ wall, askedAt: NOW, heardAt: NOW })
 
-/** By how much the agreed clock is ahead, after peers have told theirs. */
+/** How far the agreed time is ahead of this node's clock, if its peers' are ahead by so much. */
 function ahead(...peers: readonly number[]): number {
   const clocks = new PeerClocks(() => {})
   for (const [at, by] of peers.entries()) clocks.heard(`peer ${at}`, showing(WALL + by))
@@ -182,13 +183,17 @@ describe('the clocks of peers', () => {
 
 it('the majority’s time is the own, moved into the bounds that most samples give', () => {
   const clocks = new PeerClocks(() => {})
+  // The majority's time if this node's clock is ahead by `by`. Both are relative to WALL.
   const aheadAt = (by: number) => clocks.majorityTime(NOW, WALL + by) - WALL
   const hear = (peer: string, by: number) =>
     clocks.heard(peer, { wall: WALL + by, askedAt: NOW - 100, heardAt: NOW })
   hear('A', 0)
+  // With one peer there is no majority. The node keeps its own time, unless it suspects that of
+  // being ahead. The peer's time is estimated with half of the round trip of 100 ms.
   assert.deepEqual([aheadAt(5_000), aheadAt(-HOUR), aheadAt(HOUR)], [5_000, -HOUR, 50])
   for (const [at, by] of [0, 1_000, 2_000, 3_000, 4_000].entries()) hear(`peer ${at}`, by)
   assert.deepEqual(
+    // The bounds are 1,000 and 3,100 now. A time within 250 ms of them is left as it is.
     [9_000, 3_351, 3_350, 2_000, 750, 749].map(aheadAt),
     [3_100, 3_100, 3_350, 2_000, 750, 1_000]
   )

@@ -1,5 +1,5 @@
-// Coordinates that are learned from round trips. The nodes lie on a plane, where coordinates can be
-// exact. Each test adds one kind of trouble.
+// Tests the network coordinates that nodes learn from round trips, and whose distances predict
+// other round trips. The nodes lie on a plane, where coordinates can be exact.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createPrng, type Prng } from '@halley/basics'
@@ -18,6 +18,7 @@ function roundTrip(a: Place, b: Place): number {
   return Math.hypot(a.x - b.x, a.y - b.y) + a.lineMs + b.lineMs
 }
 
+/** Nodes at random places in a square of 200 ms, each with the coordinates that it has learned. */
 class Village {
   readonly places: Place[]
   readonly nodes: Coordinates[]
@@ -74,6 +75,7 @@ class Village {
   }
 }
 
+/** The farthest coordinate that a peer can claim, with full confidence. */
 const FAR: Coordinate = {
   vector: [COORDINATE_MS, -COORDINATE_MS, COORDINATE_MS],
   height: COORDINATE_MS,
@@ -83,6 +85,7 @@ const FAR: Coordinate = {
 describe('coordinates: honest nodes', () => {
   it('all nodes begin at the origin, with the largest error', () => {
     const { own, samples } = new Coordinates(createPrng('x'))
+    // The height is the least one, 0.1 ms, rounded to a 64th of a millisecond.
     assert.deepEqual(own, { vector: [0, 0, 0], height: 6 / 64, error: 1 })
     assert.equal(samples, 0)
   })

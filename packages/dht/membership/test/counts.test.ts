@@ -1,4 +1,4 @@
-// The counters of liveness.
+// Tests the counters of the failure detector, `Liveness`.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { MEMBERSHIP_DEFAULTS } from '../src/options.ts'
@@ -11,6 +11,7 @@ it('liveness counts suspicions, probes, recoveries and forgotten peers', () => {
   liveness.suspect('B', 0)
   liveness.tick(250)
   liveness.heard('B')
+  // Only one peer may be down, so D makes the node forget C.
   liveness.suspect('C', 1_000)
   liveness.suspect('D', 1_000)
   assert.deepEqual(liveness.counts.all(), {

@@ -1,4 +1,4 @@
-// Gossip among nodes in memory.
+// Tests how the members of a ring spread by gossip, among nodes in memory (`Town` in words.ts).
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { GOSSIP_MEMBERS, type NodeId } from '@halley/model'
@@ -16,7 +16,10 @@ function town(
   return { town: made, ids }
 }
 
-/** How many rounds pass until all nodes have the same records: 40 at most. */
+/**
+ * Lets rounds of a second pass until all nodes have the same records, and returns their number.
+ * Fails after 40.
+ */
 function rounds(made: Town): number {
   for (let round = 0; round < 40; round++) {
     if (made.agrees) return round

@@ -1,4 +1,5 @@
-// What a node knows of others: the roster, and the known regions.
+// Tests what a node knows of others: the roster of the nodes that it has met, and the regions of
+// the key space in which it knows every node.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { BUCKET_SIZE, targetOf } from '../src/overlay/distance.ts'
@@ -105,6 +106,9 @@ describe('regions', () => {
 
   it('give an answer for keys inside if enough nodes are inside', () => {
     const regions = new Regions(1000)
+    // This region is all positions that begin with the three bits 011. `freshness` takes a
+    // position, the number of nodes that are wanted, a function that counts those inside, and the
+    // time.
     regions.add(position(0b01100000), 3, 0)
     assert.equal(
       regions.freshness(position(0b01111111), 3, () => 3, 0),

@@ -18,7 +18,7 @@ function setUp(options: Partial<LivenessOptions> = {}): {
   return { liveness, take: () => lines.splice(0) }
 }
 
-/** Ticks at each deadline up to `end`; `100 probe B` for each thing said. */
+/** Ticks at each deadline up to `end`. Returns the reports with their times, as `100 probe B`. */
 function pass(liveness: Liveness, take: () => string[], end: number): string[] {
   const said: string[] = []
   for (
@@ -70,6 +70,7 @@ describe('liveness: suspicion', () => {
   })
 })
 
+// A peer is "missed" when an operation has to do without it, because it is down.
 describe('liveness: probing', () => {
   it('a peer that is missed is probed, each time after twice as long, up to a limit', () => {
     const { liveness, take } = setUp()

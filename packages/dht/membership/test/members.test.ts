@@ -1,4 +1,5 @@
 // Tests how the records of a ring's members are merged, and how digests find their differences.
+// `A2` is the member A with the stamp 2, and `A2†` means that it has left.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { compareMembers, MEMBERS, type Member } from '@halley/model'

@@ -6,6 +6,7 @@ import type { NodeId } from '@halley/model'
 import { ringStatusOf } from '../src/ring/own-record.ts'
 import { member, Town } from './words.ts'
 
+/** Starts these nodes with the first as their seed, and lets them learn of each other. */
 function town(...ids: NodeId[]): Town {
   const made = new Town()
   for (const id of ids) made.start(id, { seeds: ids.slice(0, 1) })
@@ -14,7 +15,7 @@ function town(...ids: NodeId[]): Town {
   return made
 }
 
-/** `A1 B2†`: all that a node knows. */
+/** The members that a node knows, each with its stamp, and † if it has left: `A1 B2†`. */
 function known(made: Town, id: NodeId): string {
   const words = made
     .core(id)

@@ -18,6 +18,9 @@ const OPTIONS = {
 
 const positionOf = memoize(100_000, (id: string) => targetOf(id).position)
 
+/**
+ * A simulated network with its own clock. `asked` lists the nodes that a node has sent requests to.
+ */
 class Network {
   now = 0
   readonly nodes = new Map<string, { roster: Roster; overlay: Overlay; asked: string[] }>()
@@ -88,6 +91,9 @@ class Network {
     this.now = end
   }
 
+  /**
+   * Looks a key up at a node. Returns the result, the nodes that were asked, and the time taken.
+   */
   closest(node: string, key: string, count = 10, options: ClosestOptions = {}) {
     const { overlay, asked } = this.nodes.get(node)!
     const [before, began] = [asked.length, this.now]
@@ -100,6 +106,7 @@ class Network {
     return { list: list as string[], asked: asked.slice(before), ms: this.now - began }
   }
 
+  /** The homes that really are nearest to the key. */
   truth(key: string, count = 10): string[] {
     const homes = this.nodes.keys().filter((id) => this.#isHome(id))
     return nearestTo(positionOf(key), homes, positionOf, count)
@@ -210,6 +217,7 @@ describe('among 400 nodes', () => {
         network.odd.set(id, (position) => nearestTo(position, liars, positionOf, K))
       for (const [id, { overlay }] of network.nodes) if (!askers.includes(id)) overlay.stop()
     })
+    // A lookup is captured if it finds none of the three nearest honest nodes.
     const isCaptured = (node: string, key: string): boolean => {
       const { list } = network.closest(node, key, K)
       const honest = network.truth(key, K).filter((id) => !liars.includes(id))
@@ -516,6 +524,8 @@ it('a node that has lately not answered takes its place in a list, until it answ
   network.pass(30_000)
   assert.deepEqual(overlay.withSilent('key', []), [])
 
+  // Lets the node at this rank fail 12 minutes ago, and then a millisecond earlier. It is added to
+  // a list only in the first case, and only if it is among the K nearest.
   const lists = (at: number) => {
     roster.silent.set(truth[at]!, network.now - 720_000)
     const list = overlay.withSilent('key', truth.toSpliced(at, 1))

@@ -10,8 +10,9 @@ const quorumOf = (text: string): QuorumSettings => [
 ]
 
 /**
- * A vote is the node's id, its N, R and W unless it abstains, and `!` if it is trusted. The first
- * vote is this node's own.
+ * Counts votes such as `a322 b533! c!`. A vote is a node's id, its N, R and W unless it abstains,
+ * and `!` if it is trusted. The first vote is this node's own. `told` is the quorum that it was
+ * told when it joined.
  */
 function count(votes: string, isOpen: boolean, told?: string): QuorumVote {
   const [own, ...others] = votes.split(' ').map((vote) => ({

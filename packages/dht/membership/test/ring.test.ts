@@ -5,6 +5,7 @@ import { type NodeId, REPLICAS, sha256 } from '@halley/model'
 import * as fc from 'fast-check'
 import { Ring, type RingMember } from '../src/ring/ring.ts'
 
+/** The number of partitions, which Dynamo calls Q. */
 const Q = 256
 
 const MEMBER: fc.Arbitrary<RingMember> = fc
@@ -128,6 +129,7 @@ describe('ring: ranges', () => {
         const found = new Map<number, readonly NodeId[]>()
         let last = -1
         for (const { prefix, bits, homes } of ring.of(n)) {
+          // The 64 partitions are numbered with six bits, of which a range fixes the first `bits`.
           const first = prefix << (6 - bits)
           assert.ok(first > last)
           for (let partition = first; partition < (prefix + 1) << (6 - bits); partition++)
@@ -177,6 +179,7 @@ describe('ring: balance', () => {
     }))
     const shares = ringOf(members, 'A', 16_384).shares(1)
     for (const { id, weight } of members) {
+      // The weights add up to 18.
       const ideal = (16_384 * weight) / 18
       assert.ok(Math.abs((shares.get(id)?.first ?? 0) / ideal - 1) < 0.15)
     }

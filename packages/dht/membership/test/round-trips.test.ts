@@ -1,4 +1,5 @@
-// Which peer is pinged when, and which answers count as samples.
+// Tests how round trips are measured: which peer is pinged when, and which answers count as
+// samples.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createPrng } from '@halley/basics'
@@ -7,6 +8,9 @@ import { RoundTrips } from '../src/peers/round-trips.ts'
 
 const THERE: Coordinate = { vector: [30, 40, 0], height: 1, error: 0.125 }
 
+/**
+ * One node's `RoundTrips`, with a clock that the test advances, and the messages that it has sent.
+ */
 class Bench {
   now = 1_000_000
   readonly sent: { readonly to: NodeId; readonly message: Message }[] = []
@@ -61,6 +65,7 @@ describe('round trips: pings', () => {
       return bench.now
     })
     const pauses = at.slice(1).map((time, index) => time - (at[index] as number))
+    // The first 32 pings come ten times as often. Each pause varies by up to a quarter.
     for (const pause of pauses.slice(0, 30)) assert.ok(pause >= 75 && pause <= 125, String(pause))
     for (const pause of pauses.slice(33)) assert.ok(pause >= 750 && pause <= 1_250, String(pause))
     assert.equal(bench.sent.length, 60)
@@ -85,6 +90,7 @@ describe('round trips: pings', () => {
       bench.answer(to, id, 5 * (1 + Number(to.slice(1))))
     }
     const near = peers.slice(0, 5).reduce((sum, peer) => sum + (asked.get(peer) ?? 0), 0)
+    // The nearest quarter gets half of the pings, and a quarter of the others: about 625.
     assert.ok(near > 550 && near < 700, `${near} of 1,000`)
     assert.equal(asked.size, 20)
   })

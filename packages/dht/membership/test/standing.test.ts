@@ -18,11 +18,14 @@ import { Tenures } from '../src/peers/tenures.ts'
 const PRIVATE = { isOpenNetwork: false }
 const TWENTY = 'abcdefghijklmnopqrst'
 
+/**
+ * The node S, with a clock that the test advances. `down` has the letters of the nodes that are
+ * down.
+ */
 class Observer {
   readonly standing: Standing
   readonly effects: StandingEffect[] = []
   down = ''
-  /** Nodes of a release that does not say whether a node is new. */
   /** The copies that a handover has not moved. */
   left = 0
   #now = 0
@@ -46,7 +49,9 @@ class Observer {
     })
   }
 
-  /** These are the homes, the nearest first, for some time. */
+  /**
+   * S sees these homes, the nearest first, for `ms`. It has yet to meet `unmet` other neighbours.
+   */
   sees(homes: string, ms = 0, unmet = 0): this {
     const neighbours = [...homes].map((id, at) => ({
       id,
@@ -68,6 +73,7 @@ class Observer {
     return this.#now - from
   }
 
+  /** The node says whether it stores objects. */
   declares(node: string, stores: boolean): this {
     this.standing.declared(node, stores)
     return this
@@ -77,6 +83,7 @@ class Observer {
     return this.effects.filter((effect) => effect.type === type).length
   }
 
+  /** The time until S becomes a home. */
   untilHome(): number {
     return this.pass(2 * TRANSITION_MS, () => this.standing.role === 'home')
   }

@@ -1,5 +1,6 @@
-// What a node knows of how long its neighbours have been up. B is nearer to the key than C, and N
-// is 1.
+// Tests when a neighbour's "tenure", its time as a home of a key, is over
+// (../src/peers/tenures.ts). B is nearer to the key than C, and N is 1, so B takes the place of C
+// after ten minutes.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { firstWord, positionOf } from '@halley/model'

@@ -1,11 +1,12 @@
-// The bound on nodes from one address range in the routing table.
+// Tests the limit on nodes from one address range (a /24 of IPv4, or a /48 of IPv6) in the routing
+// table. A range gets two places at each distance from this node.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { sharedPrefixBits } from '@halley/membership'
 import { RangeBound } from '../src/overlay/address-ranges.ts'
 import { nodePosition } from '../src/overlay/nearest.ts'
 
-/** Nodes that share exactly this many bits with the node `self`. */
+/** Five nodes whose positions share exactly this many leading bits with that of `self`. */
 function nodesAt(bits: number): string[] {
   const all = Array.from({ length: 100 }, (_, at) => `node ${at}`)
   return all
@@ -13,6 +14,7 @@ function nodesAt(bits: number): string[] {
     .slice(0, 5)
 }
 
+/** How many of five nodes at one distance get a place, if they have these addresses. */
 function admitted(
   addressOf: (at: number) => string,
   bound = new RangeBound('self', () => ['/ip4/9.9.9.1/tcp/1'])

@@ -50,9 +50,11 @@ test('a peer’s address is usable as text, as bytes and parsed, unless it is od
     RELAYED,
     '/memory/first',
     '/ip6/fd00::1/udp/1/quic-v1',
+    // This address has 400 characters, the most that are allowed.
     `/dns/${'x'.repeat(389)}/tcp/1`
   ])
     assert.deepEqual(peerAddresses(formsOf(text)).map(String), [text, text, text])
+  // None of the following is usable, although the peer store could hold the second group.
   const unstorable = ['/unix/socket', '/ip4/127.0.0.1/ipcidr/999', '/ip4/127.0.0.1/tcp/1/p2p/1111']
   const storable = [
     `/p2p/${ID}/p2p-circuit`,

@@ -1,4 +1,4 @@
-// Which addresses a node tells others when it listens at other ones, as behind a port mapping.
+// Tests which addresses a node advertises when it listens at other ones, as behind a port mapping.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Server } from 'node:net'

@@ -1,4 +1,5 @@
-// When an asker repeats a question, how many pieces it asks for, and which packets it reads.
+// Tests the asking side of a lookup by UDP (../src/datagrams/asker.ts): when it repeats a question,
+// how many pieces of the answer it asks for at once, and which packets it reads.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { createSocket, type RemoteInfo, Socket } from 'node:dgram'
@@ -19,6 +20,7 @@ import { stopTime } from './time.ts'
 
 /** With time stopped, a wrong asker would wait for ever. */
 const LIMITED = { timeout: LIMIT_MS }
+/** Without a position, an exchange only tests whether the node answers. */
 const AS_TEST = { position: undefined! }
 const key = await generateKeyPair('Ed25519')
 const TERMS = {
@@ -26,6 +28,7 @@ const TERMS = {
   psk: randomBytes(32),
   staticKey: staticKeyOf(key.publicKey.raw)
 }
+/** A report that takes this many packets. Its bytes are random, so they do not compress. */
 const reportOf = (pieces: number) => ({
   metAs: undefined,
   agent: '',
@@ -44,7 +47,10 @@ async function setUp(t: TestContext) {
   const pass = stopTime(t)
   const asker = new Asker()
 
-  /** Resolves when the first questions have arrived. */
+  /**
+   * Begins an exchange, and resolves when its first questions have arrived. `state()` gives the
+   * number of packets that the asker has sent, and of its calls of `onOverdue`.
+   */
   async function begin(changed: Partial<Exchange> = {}) {
     const request = new AbortController()
     t.after(() => request.abort())
@@ -83,6 +89,7 @@ async function setUp(t: TestContext) {
     return { result, request, socket, questions, state: () => [sent().length, overdue] }
   }
 
+  /** Lets the asker measure one round trip of `afterMs`. */
   async function answered(afterMs: number): Promise<void> {
     const { result, questions } = await begin()
     await pass(afterMs)
@@ -113,10 +120,13 @@ test(
   LIMITED,
   async (t) => {
     const { answered, unanswered } = await setUp(t)
+    // The pause between tries is twice the usual round trip, but from 75 to 300 ms. A new asker
+    // uses the longest pause, and assumes that UDP is blocked.
     assert.deepEqual(await unanswered(), { repeated: [300, 600], overdueAt: 0 })
     await answered(0)
     assert.deepEqual(await unanswered(), { repeated: [75, 150], overdueAt: 150 })
-    // The usual round trip moves by an eighth.
+    // The usual round trip moves an eighth of the way from 0 to 400 ms, so the pause becomes
+    // 100 ms. A test pauses for 1.5 s instead, and does not count as a miss.
     await answered(400)
     for (let count = 0; count < 2; count++) {
       assert.deepEqual(await unanswered(AS_TEST, 500), {
@@ -126,6 +136,7 @@ test(
       assert.deepEqual(await unanswered(), { repeated: [100, 200], overdueAt: 200 })
       assert.deepEqual(await unanswered(), { repeated: [100, 200], overdueAt: 200 })
     }
+    // After four misses in a row, UDP counts as blocked again.
     assert.equal((await unanswered()).overdueAt, 0)
   }
 )
@@ -141,6 +152,7 @@ test(
   LIMITED,
   async (t) => {
     const { begin } = await setUp(t)
+    // For each exchange, how many pieces it asks for before it has any answer.
     const flights: number[] = []
     for (const pieces of [3, 3, 3, 0, 3, 1, 1]) {
       const report = pieces === 0 ? undefined : reportOf(pieces)
@@ -157,6 +169,7 @@ test(
       )
       for (const { answer } of all.slice(1, pieces)) answer(report)
       assert.equal((await result)?.length, pieces)
+      // A test in between asks one question, for a piece that no report has, and changes nothing.
       if (flights.length !== 2) continue
       const check = await begin(AS_TEST)
       const asked = await check.questions()

@@ -39,6 +39,7 @@ const [TCP, UDP] = ['/ip4/192.0.2.1/tcp/4001', '/ip4/192.0.2.1/udp/4001']
 const LOCAL = { from: '/ip4/127.0.0.1/tcp/9', addresses: ['/ip4/127.0.0.1/tcp/4001'] }
 const bytesOf = (address: string) => Buffer.from(multiaddr(address).bytes)
 
+/** The pieces of a home's report, which names these peers as the nearest. */
 function answersOf(changed: Partial<Report> = {}, named: readonly PeerId[] = []): Uint8Array[] {
   const peers = named.map((id) => encodePeer(id.toMultihash().bytes, [bytesOf(TCP)]))
   const nearest = encodeMessage(TYPES.findNode, undefined, peers)
@@ -48,6 +49,9 @@ function answersOf(changed: Partial<Report> = {}, named: readonly PeerId[] = [])
   )
 }
 
+/**
+ * How a peer connects: `from` is the connection's far end, and `addresses` are those that it lists.
+ */
 interface Arrival {
   readonly from?: string
   readonly addresses?: string[]
@@ -55,6 +59,11 @@ interface Arrival {
   readonly direction?: string
 }
 
+/**
+ * The parts of one node. Its questions are not sent, but noted in `world.exchanges`, and
+ * `world.reply` answers them: undefined is silence, and an empty list is an answer without a
+ * report.
+ */
 function setUp(t: TestContext, smallNetwork = 0) {
   const pass = stopTime(t)
   const roster = new Roster({ self: `${SELF}`, forgetAfterMs: 60_000, positionOf: nodePosition })
@@ -121,6 +130,7 @@ function setUp(t: TestContext, smallNetwork = 0) {
   }
   return {
     ...{ world, pass, roster, presence, table, datagrams, connect },
+    /** A third node names the peer with this UDP address. The titles call that its "word". */
     name: (peer: PeerId, udp = UDP) =>
       named.add({ id: Buffer.from(peer.toMultihash().bytes), addresses: [TCP, udp].map(bytesOf) }),
     ask: (peer: PeerId) => datagrams.ask(`${peer}`, Buffer.from('key'), { signal: t.signal }),
@@ -139,6 +149,7 @@ const untilAborted = ({ signal }: Exchange) =>
 describe('the test of a home', () => {
   it('goes only to the IP address of a direct connection, at a plain TCP port that the home has there', async (t) => {
     const { connect, sent, pass, udpOf } = setUp(t)
+    // How the peer connects, and the address at which it is then tested, if any.
     const cases: [object, string?][] = [
       [{}, UDP],
       [{ addresses: ['/ip4/192.0.2.2/tcp/1', `${TCP}/p2p/${ANN}`] }, UDP],
@@ -237,6 +248,7 @@ describe('the test of a home', () => {
       await pass(500)
       times.push(...sent().map(() => ms))
     }
+    // The pauses are 0.5, 2 and 8 s. Only the open connection is tested.
     assert.deepEqual(times, [500, 2_500, 10_500])
     assert.equal(tuned({}).smallNetwork, 20)
   })
@@ -373,6 +385,7 @@ describe('a question', () => {
 
 it('a port seems closed to a home among more than twenty, after sixteen peers and ten minutes without a question', async (t) => {
   const { connect, datagrams, roster, pass, world } = setUp(t)
+  // A packet that begins with 1 is a valid question, and one that begins with 0 is not.
   const answers = t.mock.method(Answerer.prototype, 'answer', (packet: Uint8Array) =>
     packet[0] ? packet : undefined
   )

@@ -23,7 +23,9 @@ it('a node asks for a dial-back until it is reachable, and then only when that r
   const connection = { direct: true, remoteAddr: multiaddr(OWN), remotePeer, addEventListener() {} }
   reachability.onAdmitted(connection as never, { protocols: [DIAL_BACK_PROTOCOL], listenAddrs: [] })
   await pass(20_000, 1_000)
+  // The first two requests have failed, and each was repeated after 5 s.
   assert.deepEqual([ask.mock.callCount(), reachability.isOpen], [3, true])
+  // A call of `toString` shows that the node has looked at its peers.
   let looks = 0
   for (let ms = 0; ms < 100_000; ms += 5_000) {
     remotePeer.toString.mock.resetCalls()
@@ -31,6 +33,7 @@ it('a node asks for a dial-back until it is reachable, and then only when that r
     if (remotePeer.toString.mock.callCount() > 0) looks++
   }
   assert.ok(looks <= 2, `${looks} looks at the peers in 100 s`)
+  // The result expires after ten minutes.
   await pass(600_000, 5_000)
   assert.equal(ask.mock.callCount(), 4)
 })
@@ -55,7 +58,8 @@ it('idle connections are looked for seldom, but every two seconds while there ar
     await pass(30_000, 1_000)
     return host.getConnections.mock.callCount()
   }
-  // The timers are aligned with the time at which the process has started.
+  // Connections are many if they exceed half of `maxConnections`. So 30 s have 2 sweeps or 15, give
+  // or take one, because the timers are aligned with the start of the process.
   for (const [size, least, most] of [
     [4, 1, 3],
     [5, 14, 16],

@@ -1,4 +1,4 @@
-// Peers that answer lookups badly, and the parsers of what they send.
+// Tests lookups among peers that answer badly, and the parsers of what such peers send.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -121,6 +121,7 @@ describe('a message of the overlay', () => {
 
   it('that is damaged is refused as a violation, or yields only its own bytes', async () => {
     const outcomes = new Set<unknown>()
+    // At some place, a few bytes are removed and others inserted.
     const damage = fc.tuple(
       fc.nat(1_000),
       fc.nat(3),

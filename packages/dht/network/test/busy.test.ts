@@ -1,5 +1,5 @@
-// Peers that are too slow to answer the first question. libp2p asks only once, so this node has to
-// ask again.
+// Tests a peer that is too busy to answer libp2p's identify request. libp2p asks only once, so the
+// node has to ask again.
 import assert from 'node:assert/strict'
 import { after, type TestContext, test } from 'node:test'
 import type { StreamHandler } from '@libp2p/interface'

@@ -57,8 +57,8 @@ async function connect(t: TestContext, route = 'TCP', options: Tuning = {}) {
 }
 
 /**
- * Sends frames one by one, and in both directions, so that each invitation has arrived when this
- * ends.
+ * Sends frames one by one in both directions. A reader invites its peer to use the bypass after
+ * READS_BEFORE_INVITATION reads, so by default both invitations have arrived when this ends.
  */
 async function converse(
   sides: Awaited<ReturnType<typeof connect>>,

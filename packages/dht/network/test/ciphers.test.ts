@@ -1,4 +1,4 @@
-// The encryption of connections, compared with an implementation in plain JavaScript.
+// Compares the ciphers of connections with libp2p's implementation in plain JavaScript.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { describe, it } from 'node:test'
@@ -12,6 +12,7 @@ const sealed = (crypto: typeof pureJsCrypto, plain: Bytes, by = key): Uint8Array
   crypto.chaCha20Poly1305Encrypt(plain, nonce, ad, by).subarray()
 const opened = (crypto: typeof pureJsCrypto, bytes: Bytes, by = key): Uint8Array =>
   crypto.chaCha20Poly1305Decrypt(bytes, nonce, ad, by).subarray()
+/** The same bytes as a list of three pieces, of which the second is empty. */
 const inPieces = (bytes: Uint8Array): Bytes =>
   new Uint8ArrayList(
     bytes.subarray(0, 1),
@@ -21,6 +22,7 @@ const inPieces = (bytes: Uint8Array): Bytes =>
 
 describe('the ciphers of a connection', () => {
   it('decrypt what the other implementation encrypted, and the other way round', () => {
+    // Noise encrypts at most 65,519 bytes in one message.
     for (const size of [0, 1, 12, 16, 500, 512, 513, 1_024, 1_199, 1_200, 5_000, 65_519]) {
       const plain = randomBytes(size)
       assert.deepEqual(

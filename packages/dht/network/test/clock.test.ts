@@ -1,4 +1,4 @@
-// The wall clock jumps by hours while the network runs.
+// Tests that peers are still found when the wall clock jumps by hours.
 import assert from 'node:assert/strict'
 import { after, type TestContext, test } from 'node:test'
 import { createIdentity } from '../src/identity.ts'
@@ -7,7 +7,7 @@ import { startNode, stopAll } from './world.ts'
 
 after(stopAll)
 
-/** Returns what sets it back. */
+/** Returns a function that sets the wall clock back by two hours, for the rest of the test. */
 function wallClock(t: TestContext): () => void {
   const real = Date.now
   t.after(() => {

@@ -22,6 +22,7 @@ interface Started {
   readonly kept: () => StoredCluster
 }
 
+/** Starts a node with `seeds` as its bootstrap nodes. `more.kept` makes it a restart. */
 async function start(
   seeds: readonly Started[] = [],
   more: Partial<ClusterOptions> = {},
@@ -44,6 +45,7 @@ async function start(
 
 const idOf = ({ network }: Started) => network.cluster?.().id
 
+/** Waits until each of the nodes is connected to all others. */
 async function connected(...nodes: readonly Started[]): Promise<void> {
   for (const a of nodes)
     for (const b of nodes)
@@ -52,7 +54,8 @@ async function connected(...nodes: readonly Started[]): Promise<void> {
 }
 
 /**
- * Both are told why, once, although the one that knows the other's address tries again and again.
+ * Checks that the two nodes stay apart, and that each reports this kind of mismatch exactly once,
+ * although `joining` keeps dialling.
  */
 async function refused(clash: string, joining: Started, other: Started): Promise<void> {
   for (const [one, peer] of [
@@ -117,6 +120,8 @@ describe('a cluster', () => {
     assert.deepEqual(empty, [b.network.self])
   })
 
+  // In these tests a cluster stops, and its bootstrap node returns without its folder. That node
+  // founds a new cluster with a newcomer. Then a node of the old cluster returns.
   const DATA = { isEmpty: () => false }
   for (const [what, atFounder, atNewcomer, rejoins] of [
     ['takes back a bootstrap node that has lost its folder, with its newcomers', {}, {}, true],

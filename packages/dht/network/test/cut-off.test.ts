@@ -1,4 +1,5 @@
-// How streams end when their connection does, over each kind of route.
+// Tests how streams end when their connection does, over each kind of route (routes.ts). A reader
+// must be able to tell a complete stream from one that was cut off.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { afterEach, describe, it } from 'node:test'
@@ -15,6 +16,7 @@ import { ROUTES } from './routes.ts'
 import { stopAll } from './world.ts'
 
 const PROTOCOL = '/bytes/1.0.0'
+/** More than a new stream's flow-control window of 256 KiB. */
 const BEYOND_WINDOW = new Uint8Array(300_000)
 
 async function read(stream: Stream): Promise<{ bytes: number; hasFailed: boolean }> {
@@ -27,6 +29,7 @@ async function read(stream: Stream): Promise<{ bytes: number; hasFailed: boolean
   }
 }
 
+/** Two connected nodes, and ways to open a stream from the near one to the far one. */
 async function connectOver(route: string) {
   const [near, far] = await ROUTES[route]![0]()
   await until(

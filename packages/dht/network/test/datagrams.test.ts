@@ -68,6 +68,10 @@ function vouchesFor(node: Network, { self }: Network): boolean {
   return entry !== undefined && decodeResponse(entry)[0]!.addresses.length === 2
 }
 
+/**
+ * Starts a visitor that joins through `first`. Resolves when it knows the UDP address of `first`,
+ * and `first` knows those of `homes`.
+ */
 async function visit(
   first: Network,
   homes: readonly Network[],
@@ -82,8 +86,9 @@ async function visit(
 const portOf = (node: Network) => endpointOf(node.addresses()[0]!).port
 
 /**
- * Asks on terms that do not come from the node's own code. Resolves to undefined if the node is
- * silent.
+ * Sends the node one question from a bare socket, with keys and a prologue that the test derives
+ * itself. `cluster` is the cluster's id and name, on two lines. Resolves to undefined if the node
+ * is silent.
  */
 async function askAsStranger(
   t: TestContext,
@@ -97,7 +102,8 @@ async function askAsStranger(
     terms,
     encodeQuestion({ piece, position: randomBytes(32) })
   )
-  // The node answers in order, and `see` always.
+  // The node answers in order, and always answers hole punching's `see` packet. If that answer
+  // comes first, it has ignored the question.
   for (const packet of [withHeader(terms, message), 'see c'.padEnd(96)])
     socket.send(packet, portOf(node), '127.0.0.1')
   const [first] = await once(socket, 'message', { signal: AbortSignal.timeout(LIMIT_MS) })
@@ -145,6 +151,8 @@ describe('among real nodes', () => {
 
   test('a node answers only within its cluster, and with a secret only those who know one', async (t) => {
     const secrets = ['current', 'former']
+    // The keys of both secrets, the key for no secret, and the handshake's key, which is not valid
+    // for datagrams. `expected` says which of them get an answer.
     const psks = [...secrets.map(keyOf).map(datagramKeyOf), new Uint8Array(32), keyOf('current')]
     for (const [settings, expected] of [
       [{}, [false, false, true, false]],

@@ -1,5 +1,5 @@
-// What a program writes reaches its peer: in frames that a slow line can carry, and before a stop
-// closes the connection.
+// Tests that what a program writes to a stream reaches its peer: in frames that a slow line can
+// carry, and before a stop closes the connection.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { afterEach, describe, it } from 'node:test'
@@ -123,7 +123,7 @@ describe('a stop is not held up', { timeout: 120_000 }, () => {
   afterEach(stopAll)
 
   const WORDS = Buffer.from('hello')
-  /** A stop that waits out a gap takes 45 s. */
+  /** Fails unless the stop ends within `ms`. One that waits for a silent peer would take 45 s. */
   const untilStopped = async (stopping: Promise<void>, ms = 30_000): Promise<void> =>
     assert.equal(
       await Promise.race([stopping, setTimeout(ms, 'it waits', { ref: false })]),

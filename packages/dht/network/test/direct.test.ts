@@ -1,10 +1,12 @@
-// Connections without the libp2p host, between UDP sockets on loopback.
+// Tests direct connections (../src/reach/direct.ts), which run between UDP sockets without the
+// libp2p host.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { createLibp2p } from 'libp2p'
 import type { Channel } from '../src/libp2p/channels.ts'
 import { DirectConnection, directConnections, UdpSocket } from '../src/reach/direct.ts'
 
+/** Two sockets on loopback. `connect` sets up one end of their connection, which expects `peer`. */
 async function ends(t: TestContext) {
   const open = async () => {
     const [host, socket] = [await createLibp2p({ start: false }), await UdpSocket.open('127.0.0.1')]
@@ -50,7 +52,8 @@ function fake(t: TestContext) {
   })
   const listener = { peer: 'ben', onChannel() {}, onChange: () => seen.push('change') }
   const connection = new DirectConnection(raw as never, muxer as never, listener)
-  // The timer is aligned to the real clock, and so waits for up to 1.5 s.
+  // Returns what has happened meanwhile. Each of the connection's seconds takes one tick here, of
+  // 1.5 s, because its timer is aligned to the real clock and may wait that long.
   const pass = (seconds: number): string[] => {
     for (let second = 0; second < seconds; second++) t.mock.timers.tick(1_501)
     return seen.splice(0)
@@ -60,6 +63,7 @@ function fake(t: TestContext) {
 
 test('a quiet connection is pinged, then reported as silent, and then given up', (t) => {
   const { raw, connection, pass } = fake(t)
+  // The three steps come after 4, 10 and 55 s without a byte from the peer.
   assert.deepEqual([pass(3), pass(1), pass(5), connection.isLive], [[], ['ping'], [], true])
   assert.deepEqual([pass(1), connection.isSilent, connection.isLive], [['change'], true, false])
   raw.dispatchEvent(new Event('message'))

@@ -1,4 +1,4 @@
-// Addresses that a node learned from others, not from the peer itself.
+// Tests `Network.learn`, which gives a node the addresses of a peer that it has not met.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { createIdentity } from '../src/identity.ts'

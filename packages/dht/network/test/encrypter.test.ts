@@ -1,4 +1,4 @@
-// An encrypted connection whose peer has plain Noise.
+// Tests Halley's encrypter against libp2p's plain Noise at the other end of the connection.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -44,6 +44,8 @@ async function pair(t: TestContext) {
 
 it('messages of every size pass in both directions, also beyond the first byte of the nonce', async (t) => {
   const { own, other } = await pair(t)
+  // The nonce counts the messages, so more than 256 reach its second byte. One message holds at
+  // most 65,519 bytes.
   const sizes = [...Array.from({ length: 300 }, (_, at) => 1 + 5 * at), 65_519, 65_520, 200_000]
   const sent = sizes.map((size) => randomBytes(size))
   const all = Buffer.concat(sent)
@@ -61,6 +63,7 @@ it('a message that arrives together with the end of the handshake is read', asyn
   const { ownRaw, otherRaw, ours, plain } = await ends()
   const accepted = ours.secureInbound(ownRaw, OPTIONS)
   const writes = t.mock.method(otherRaw, 'send')
+  // The handshake's last message and the first data are held back, and then sent as one chunk.
   for (const call of [1, 2]) writes.mock.mockImplementationOnce(() => true, call)
   const { connection } = await plain.secureOutbound(otherRaw, OPTIONS)
   connection.send(Buffer.from('early'))

@@ -1,4 +1,5 @@
-// Frames as bytes, and how a stream of them is read, in all the orders in which a stream can end.
+// Tests how frames are encoded and read from a stream, in all the orders in which a stream can end.
+// A frame is its length in four bytes, followed by its content.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
@@ -145,6 +146,7 @@ class PaperStream extends AbstractMessageStream {
   sendResume(): void {}
 }
 
+/** A stream that is being read. `seen` collects its frames, and `done` settles when it ends. */
 function reading() {
   const [stream, seen] = [new PaperStream(), [] as string[]]
   const done = readFrames(stream as unknown as Stream, 1000, (frame) =>

@@ -14,8 +14,13 @@ function greeting(more: Partial<Greeting> = {}): Greeting {
   return { former: [], isFree: false, placement: 'xor', nonce: 'n', ...more }
 }
 
+/** A free node may still take over the cluster id of another one. */
 const NEW = { isFree: true }
 
+/**
+ * The last column is `one` if the nodes form one cluster, `waiting` if neither has an id yet, and
+ * otherwise the kind of mismatch. With `taking over`, this node adopts the other's id.
+ */
 const CASES: readonly (readonly [
   what: string,
   own: Partial<Greeting>,

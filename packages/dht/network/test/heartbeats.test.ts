@@ -1,4 +1,4 @@
-// The pings on each connection, between two real hosts.
+// Tests the pings that show whether a connection is alive, mostly between two real hosts.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { syncBuiltinESMExports } from 'node:module'
@@ -103,6 +103,7 @@ test('with more than twenty connections, only a silent one is pinged often, and 
   t.mock.method(Math, 'random', () => 0)
   const host = new EventTarget()
   sendHeartbeats(host as never, { ...tuned({}), heartbeatMs: 1_000 })
+  // A fake connection. `times` lists when it was pinged, and `hear` lets a byte arrive.
   const open = () => {
     const [below, times] = [new EventTarget(), [] as number[]]
     const connection = Object.assign(new EventTarget(), { timeline: { open: 0 }, log() {} })
@@ -123,7 +124,10 @@ test('with more than twenty connections, only a silent one is pinged often, and 
     busy.hear()
     await pass(500, 100)
   }
+  // A connection is pinged two heartbeats after its own last ping, or 1.8 after other bytes (500 +
+  // 1,800 ms), and at least every four heartbeats.
   assert.deepEqual([silent.times, heardOnce.times, busy.times], [[2_000, 4_000], [2_300], [4_000]])
+  // With twenty connections left, each is pinged at every heartbeat again.
   for (let count = 0; count < 3; count++) host.dispatchEvent(new Event('connection:close'))
   await pass(5_000, 100)
   assert.deepEqual(

@@ -118,6 +118,7 @@ describe('a node under attack', () => {
 
   it('reports an announced length above its limit, and hangs up', async () => {
     const stream = await open()
+    // The header of a frame of 4,097 bytes, one more than `maxFrameBytes`.
     stream.send(Buffer.from([0, 0, 0x10, 1]))
     await atVictim.until('the fault', () => atVictim.faults.length === 1)
     assert.deepEqual(faultCodes(), ['FRAME_TOO_LARGE'])
@@ -143,6 +144,7 @@ describe('a node under attack', () => {
     await ended.close()
     await atVictim.until('the fault', () => atVictim.faults.length === 1)
     assert.deepEqual(faultCodes(), ['FRAME_TRUNCATED'])
+    // The header's four bytes, and the nine that it has announced.
     assert.equal(atVictim.faults[0]!.details.wanted, 13)
     await hungUp()
   })

@@ -1,4 +1,4 @@
-// What identify and its pushes tell a peer.
+// Tests what a peer learns from libp2p's identify protocol, and from its pushes of later changes.
 import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'
 import { until } from '../../../../test/support/wait.ts'

@@ -24,6 +24,9 @@ const XOR: ClusterOptions = {
 }
 const VISITOR = { stores: false, isNewcomer: () => false, isEstablished: () => false }
 
+/**
+ * A node whose connections are idle after 100 ms. `parted` lists the peers that it has parted from.
+ */
 async function start(options: Tuning = {}) {
   const recorder = new Recorder()
   const parted: string[] = []
@@ -48,6 +51,7 @@ it('a node keeps its 20 nearest neighbours, and two nodes at each greater distan
 it('a node parts from all but its neighbours, counts none as down, and notices later that one is gone', async () => {
   const node = await start({ role: VISITOR, forgetAfterMs: 100 })
   const homes = new Map<string, Awaited<ReturnType<typeof start>>>()
+  // The homes that are not the node's neighbours, so that it need not stay connected to them.
   const spare = (): string[] => {
     const neighbours = neighboursOf(nodePosition(node.network.self), [...homes.keys()])
     return [...homes.keys()].filter((id) => !neighbours.has(id)).sort()

@@ -5,6 +5,7 @@ import type { PeerInfo } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { Lan } from '../src/peers/lan.ts'
 
+/** An mDNS answer, in which the peer lists these ports. */
 const answer = (id: string, ...ports: number[]) =>
   ({
     id,
@@ -24,6 +25,7 @@ test('a peer is new when it appears, moves or returns, and is forgotten when it 
   hearAt(0, 1)
   assert.deepEqual(hearAt(30_000, 1), ['30000 /ip4/192.168.1.2/tcp/1/p2p/ann'])
   assert.deepEqual(hearAt(60_000, 2), ['0 /ip4/192.168.1.2/tcp/2/p2p/ann'])
+  // A peer is forgotten after 35 s of silence.
   now = 100_000
   assert.deepEqual(lan.peers(), [])
   hearAt(110_000, 2)
@@ -37,6 +39,7 @@ test('forged answers take bounded room, and push out the peers that were heard l
     if (at % 200 === 0) lan.hear(answer('ann', 1))
   }
   const peers = lan.peers()
+  // The list holds 256 peers, with 8 addresses each.
   assert.equal(peers.length, 256)
   assert.equal(Math.max(...peers.map(({ multiaddrs }) => multiaddrs.length)), 8)
   assert.ok(peers.some(({ id }) => id === 'ann'))

@@ -43,6 +43,7 @@ class PaperStream extends EventTarget {
   }
 }
 
+/** A fake connection that is full after each write, until the test calls `drain`. */
 class PaperConnection {
   readonly remotePeer = PEER
   readonly written: Written[] = []
@@ -110,6 +111,7 @@ test('a small frame is written before the rest of a large one, which arrives who
     before = connection.written.length
     await connection.drain()
   }
+  // The large frame takes 17 pieces, so both small ones are written long before its end.
   const order = connection.written.map(({ protocol }) => protocol)
   const smallAt = order.flatMap((protocol, at) => (protocol === HALLEY_PROTOCOL ? [at] : []))
   assert.equal(smallAt.length, 2)

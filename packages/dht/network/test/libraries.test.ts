@@ -141,6 +141,8 @@ describe('kad-dht', () => {
     const named = Array.from({ length: count }, () =>
       peerIdFromPublicKey(publicKeyFromRaw(randomBytes(32)))
     )
+    // In Kademlia's message, field 8 is a nearer peer, with its id in field 1 and its addresses in
+    // field 2. The bytes 8 and 4 below give the message the type FIND_NODE.
     const closer = named.map((id) =>
       field(
         8,

@@ -1,5 +1,6 @@
-// Two streams that are opened at the same moment. Fake streams play each order of events, which a
-// real network shows only sometimes.
+// Tests two nodes that each open a stream to the other at the same moment. The stream of the node
+// with the smaller id wins, and the other is closed. Fake streams play each order of events, which
+// a real network shows only sometimes.
 import assert from 'node:assert/strict'
 import { getEventListeners, on } from 'node:events'
 import { describe, it } from 'node:test'
@@ -16,6 +17,7 @@ import { Links } from '../src/links/links.ts'
 import { tuned } from '../src/options.ts'
 import { bytes, Recorder } from './recorder.ts'
 
+/** A fake stream. `written` has the text of each write, without the frame's header. */
 class PaperStream extends EventTarget {
   status = 'open'
   writeStatus = 'writable'

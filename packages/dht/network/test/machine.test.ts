@@ -7,6 +7,7 @@ const at = (...hosts: string[]): string[] => hosts.map((host, port) => `${host}/
 const relayed = (relay: string): string => `/ip4/${relay}/tcp/4001/p2p/relay/p2p-circuit`
 const DOCKER = '/ip4/172.17.0.1'
 
+/** What two nodes have, the addresses of each, and whether they count as one machine. */
 const table: [string, string[], string[], boolean][] = [
   [
     'one address, with and without loopback',

@@ -34,6 +34,7 @@ after(stopAll)
 const LONG_MS = 60_000
 const GREETING = { former: [], isFree: true, placement: 'any', nonce: 'n' }
 
+/** `talking` and `framing` write to a stream in the two encodings that the protocols use. */
 const talking = (message: object) => (stream: Stream) =>
   new JsonChannel(stream, LONG_MS).send(message)
 const framing =
@@ -41,11 +42,13 @@ const framing =
   (stream: Stream) =>
     stream.send(encodeFrames(messages.map((message) => bytes(JSON.stringify(message)))))
 
+/** A node with its recorder, and a bare libp2p host that plays its peer. */
 async function meet(t: TestContext): Promise<[Recorder, Network, Host]> {
   const recorder = new Recorder()
   return [recorder, await startNode(recorder), await startHost(t)]
 }
 
+/** Checks that the node reports exactly one fault, of this peer in this protocol, and hangs up. */
 async function blamed(recorder: Recorder, peer: Host, connection: Connection, protocol: string) {
   await recorder.until('a fault', () => recorder.faults.length > 0)
   await until(() => connection.status !== 'open', 'the end of the connection')

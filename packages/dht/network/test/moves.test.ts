@@ -13,7 +13,11 @@ import { OwnNetworks } from '../src/reach/own-networks.ts'
 import { Recorder } from './recorder.ts'
 import { startHost, startNode, stopAll } from './world.ts'
 
-/** A laptop whose peer answers no ping, just after its interfaces have changed. */
+/**
+ * A laptop whose peer answers no ping, just after its interfaces have changed. A ping then times
+ * out after 2.5 s if the route to the peer has changed or is gone, and otherwise after 15 s.
+ * `ownAddress` is the laptop's address after the change; without one, it is offline.
+ */
 async function afterChange(
   t: TestContext,
   route: 'kept' | 'changed' | 'gone',

@@ -1,4 +1,5 @@
-// What the multiplexer writes besides the frames of yamux, and what it joins.
+// Tests Halley's wrapper of the multiplexer yamux: which window updates it sends, and which frames
+// it joins into one write.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { it, type TestContext } from 'node:test'
@@ -29,6 +30,8 @@ async function transfer(t: TestContext) {
     }
   }
   const grants = () => {
+    // The receiver sends only headers, of 12 bytes. They begin with the version, the type (1 is a
+    // window update) and the flags, and end with the granted bytes.
     const frames = Buffer.concat(writes.mock.calls.map((call) => call.arguments[0].subarray()))
     return Array.from({ length: frames.length / 12 }, (_, at) => frames.subarray(12 * at))
       .filter((frame) => frame.readUint32BE() === 0x00_01_0000)
@@ -46,6 +49,7 @@ it('on a slow line, the sender of bulk data hears from the receiver after each 3
 
 it('small messages cost a window update only for each half of the window', async (t) => {
   const { send, grants } = await transfer(t)
+  // These 480 KiB use up half of the window of 256 KiB three times.
   await send(120)
   const room = () => grants().filter((bytes) => bytes > 0)
   await until(() => room().length >= 3, 'the last update')

@@ -1,5 +1,5 @@
-// A server that is dialled by its name. datagrams.test.ts has its lookups, and
-// `npm run nat -- visitors` has hole punching.
+// Tests how a node finds the IP address of a server that it has dialled by name. datagrams.test.ts
+// tests lookups at such a server, and `npm run nat -- visitors` hole punching.
 import assert from 'node:assert/strict'
 import dns from 'node:dns/promises'
 import { test } from 'node:test'
@@ -12,6 +12,7 @@ test("among a name's addresses, the far end has the connection's IP version, and
     { address: '192.0.2.1', family: 4 },
     { address: '192.0.2.2', family: 4 }
   ]
+  // `seenAs` is this node's address as the peer sees it, which shows the IP version in use.
   const farEnd = (seenAs: string, listed: string): string => {
     const connection = { remoteAddr: multiaddr('/dns/node.example/tcp/1') }
     noteFarEnd(connection, found, {

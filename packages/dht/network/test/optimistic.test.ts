@@ -1,4 +1,5 @@
-// Streams and connections whose first data follows the proposal of their protocol at once.
+// Tests optimistic protocol selection: the dialler sends its first data right behind the proposal
+// of a protocol, without waiting for the "echo" by which the peer accepts it.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { multiaddrConnectionPair } from '@libp2p/utils'
@@ -11,6 +12,7 @@ import { startHost } from './world.ts'
 const HEADER = '\x13/multistream/1.0.0\n'
 const ECHO = `${HEADER}\x07/noise\n`
 
+/** A connection that has proposed Noise. `receive` plays the peer's bytes. */
 function dialled() {
   const [raw] = multiaddrConnectionPair({ delay: 0 })
   new Proposing(raw, '/noise')

@@ -29,6 +29,10 @@ async function catchStream(host: Host, protocol: string): Promise<() => Promise<
 /** From now on, nothing arrives on the connection. */
 const deafen = ({ timeline }: Connection) => byTimeline.get(timeline)!.below.pause()
 
+/**
+ * A relay with two clients. `address` leads to `client` through the relay, and `handedOver` yields
+ * the stream on which the relay passes it a new connection.
+ */
 async function startRelay(t: TestContext) {
   const relay = await startNode(new Recorder())
   const join = async () => {
@@ -59,6 +63,7 @@ describe('between nodes behind NAT', { timeout: 4 * LIMIT_MS }, () => {
     const failed = assert.rejects(dialler.host.dial(address))
     const channel = await handedOver()
     await channel.receive(readHandover)
+    // The proposal has 28 bytes, and Noise's first message has a length of 2 and a key of 32.
     const stream = channel.end()
     await until(
       () => stream.readBufferLength === 62,
@@ -90,6 +95,7 @@ describe('between nodes behind NAT', { timeout: 4 * LIMIT_MS }, () => {
     const stream = await proposeStream(dialler.connection, RELAY_PROTOCOL, LIMIT_MS)
     const channel = new JsonChannel(stream, LIMIT_MS)
     await channel.send({ to: client.host.peerId.toString() })
+    // One byte more than the relay takes before its answer.
     stream.send(new Uint8Array(1_025))
     assert.match(String(await channel.receive(readRefusal)), /does not take/)
     const { streams } = relay.libp2p.getConnections(dialler.host.peerId)[0]!

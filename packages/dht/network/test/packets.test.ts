@@ -36,6 +36,7 @@ const REPORT: Report = {
   nearest: bytes(900)
 }
 
+/** A new question, on the node's terms except for those in `changed`. */
 function questionOn(changed: Partial<Terms> = {}) {
   const terms = { ...TERMS, ...changed }
   const { message, readAnswer } = writeQuestion(
@@ -45,6 +46,7 @@ function questionOn(changed: Partial<Terms> = {}) {
   return { packet: withHeader(terms, message), message, readAnswer }
 }
 
+/** A node that accepts these pre-shared keys, as a function from a packet to its answer. */
 function node(psks = [TERMS.psk]) {
   const answerer = new Answerer(key.raw, () => REPORT)
   return (packet: Uint8Array, from = '192.0.2.1', now = 0) =>
@@ -55,6 +57,7 @@ const answersOf = (report: Report) =>
   Array.from({ length: piecesOf(encodeAnswer(report, 0)) }, (_, piece) =>
     encodeAnswer(report, piece)
   )
+/** The report with arrays for its bytes, so that Buffers and Uint8Arrays compare as equal. */
 const plain = (report?: Report) =>
   report && {
     ...report,
@@ -133,6 +136,8 @@ test('the packets have a fixed layout', () => {
       buffer: Buffer
       engine: { bytesWritten: number }
     }
+    // The state, the agent "a", the number of addresses, the address, and the nearest nodes. Each
+    // run of bytes follows its length.
     assert.deepEqual([...buffer], [state, 1, 97, 1, 1, 7, 2, 8, 9])
     assert.deepEqual(
       [answer[0], answer.readUInt32BE(1)],
@@ -164,6 +169,8 @@ test('each key that is tried costs a turn, and the turns come back at the docume
     return count
   }
   const [one, many] = [() => '192.0.2.1', (at: number) => `198.51.100.${at}`]
+  // The right key is the fourth, so an answer costs four turns. One address begins with 100 turns
+  // and gains 50 a second, and all addresses together have 250.
   assert.deepEqual([answered(0, one), answered(1_000, one), answered(2_000, many)], [25, 12, 62])
 })
 

@@ -1,4 +1,6 @@
-// Which silent connections are kept. resilience.test.ts pauses a real process.
+// Tests which silent connections are kept because their peer seems paused: its port accepts a new
+// connection, but nothing answers there (../src/peers/pauses.ts). resilience.test.ts pauses a real
+// process.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'

@@ -306,6 +306,7 @@ describe('a node behind a relay', () => {
 })
 
 describe('the verdict', () => {
+  // Each letter is the result of one peer's dial-back: `o` if it got through, `x` if not.
   const witnesses = (text: string): DialBackResult[] =>
     [...text].map((one) => ({ isOpen: one === 'o', atMs: 0 }))
   for (const [answers, expected] of [
@@ -322,6 +323,7 @@ describe('the verdict', () => {
 describe('the budget of a relay', () => {
   it('lets a second of bytes pass at once, and then as many as it earns', () => {
     const budget = new BandwidthLimit(1_000)
+    // The arguments are bytes and the time. The result is how long the sender must wait, in ms.
     assert.equal(budget.spend(1_000, 0), 0)
     assert.equal(budget.spend(500, 0), 500)
     assert.equal(budget.spend(0, 500), 0)
@@ -331,6 +333,8 @@ describe('the budget of a relay', () => {
   it('makes the sender wait that has overdrawn it, and not one that stays within its part', () => {
     const budget = new BandwidthLimit(1_000)
     const [greedy, modest] = [budget.pacer(), budget.pacer()]
+    // The arguments are bytes, the number of senders, and the time. Each of two senders has a part
+    // of 500 bytes a second.
     assert.equal(greedy(21_000, 2, 0), 20_000)
     assert.equal(modest(500, 2, 0), 0)
     assert.equal(modest(500, 2, 0), 1_000)

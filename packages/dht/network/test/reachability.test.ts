@@ -1,5 +1,6 @@
-// The rules for each IP version, with scripted peers. Nothing is sent.
-// `npm run nat -- rented-servers` has real ones.
+// Tests how a node finds out, for each IP version, whether others can dial it: it asks peers to
+// dial back. The peers are scripted, so nothing is sent. `npm run nat -- rented-servers` has real
+// ones.
 import assert from 'node:assert/strict'
 import { it, type TestContext } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
@@ -11,6 +12,7 @@ import { familyOf, OwnNetworks } from '../src/reach/own-networks.ts'
 import { Reachability } from '../src/reach/reachability.ts'
 import { stopTime } from './time.ts'
 
+/** A public address of the machine with this number. Machine 1 is the node itself. */
 const at = (version: 4 | 6, host: number, port = 4001): string =>
   version === 4 ? `/ip4/12.${host}.0.2/tcp/${port}` : `/ip6/2d00:${host}::2/tcp/${port}`
 const [OWN_4, OWN_6, LOOPBACK] = [at(4, 1), at(6, 1), '/ip4/127.0.0.1/tcp/4001']
@@ -53,6 +55,9 @@ function server(
   })
   t.after(() => reachability.stop())
   let peers = 0
+  /**
+   * A new peer is connected at `address`. It listens at `others`, and sees this node as `seenAs`.
+   */
   const meet = async (
     address: string,
     direction = 'outbound',
@@ -68,6 +73,7 @@ function server(
     })
     await setImmediate()
   }
+  // This also drops the first address, which is that of loopback.
   const withoutIds = (all: readonly unknown[]) =>
     all.map((one) => String(one).replace(/\/p2p.*/, '')).slice(1)
   const advertised = () => withoutIds(host.getMultiaddrs())

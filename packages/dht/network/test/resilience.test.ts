@@ -18,6 +18,7 @@ after(stopAll)
 
 const QUICK: Tuning = { redialFirstMs: 20, redialMaxMs: 100, joinTimeoutMs: 100 }
 
+/** The options of a node that has the same id and port at each start. */
 function at(identity: Identity, port: number): Tuning {
   return { ...QUICK, privateKey: identity.privateKey, listen: [`/ip4/127.0.0.1/tcp/${port}`] }
 }

@@ -9,6 +9,11 @@ import { UdpSocket, type UdxStream } from '../src/reach/udp-socket.ts'
 
 const host = '127.0.0.1'
 
+/**
+ * Both ends of a resumable stream. `streams` has the UDX streams of an end by their number: 0 is in
+ * use at first, and 1 is the spare one. An end that changes to its spare stream first sends a
+ * "count" there, in six bytes: how many bytes it has received so far.
+ */
 async function pair(t: TestContext) {
   const sockets = [await UdpSocket.open(host), await UdpSocket.open(host)] as const
   const all: UdxStream[] = []

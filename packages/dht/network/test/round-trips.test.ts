@@ -62,7 +62,10 @@ async function part(
   for (const { events } of [home, visitor]) events.connected.clear()
 }
 
-/** Controls the next connection that the host dials. */
+/**
+ * Holds back the bytes of the next connection that the host dials. A flight lets them pass in one
+ * direction, until its condition holds. `roundTrip` takes the conditions of two flights.
+ */
 function halfDuplex(t: TestContext, { services: { upgrader } }: Host) {
   const held = { out: [] as (() => void)[], back: [] as (() => void)[] }
   let open: keyof typeof held | undefined

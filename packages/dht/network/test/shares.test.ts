@@ -28,6 +28,7 @@ after(stopAll)
 const LONG_MS = 60_000
 
 describe('shares', () => {
+  // Takes slots until one is refused, and returns how many it got.
   const fill = (shares: Shares, holders: (at: number) => Holder[]): number => {
     let taken = 0
     while (shares.tryTake(holders(taken)) !== undefined) taken++
@@ -35,6 +36,8 @@ describe('shares', () => {
   }
 
   it('give a peer two thirds, and an address four fifths, however many ids it has', () => {
+    // Rounded up, two thirds of 128 are 86, and four fifths are 103. The second address gets four
+    // fifths of the remaining 25.
     const shares = new Shares(128)
     assert.equal(
       fill(shares, () => ['peer A', 'address 1']),
@@ -95,6 +98,7 @@ describe('a relay', () => {
     ]
     let connected = 0
     while ((await ask(connection, request))[0] === undefined) connected++
+    // One peer gets two thirds of the relay's 128 slots.
     assert.equal(connected, 86)
     assert.equal((await ask(await modest.dial(addressOf(relay)), request))[0], undefined)
     await client.stop()
@@ -104,6 +108,7 @@ describe('a relay', () => {
   it('takes as many idle clients as their address may have connections', async (t) => {
     const relay = await startNode(new Recorder(), { relayConnections: 1, maxConnections: 10 })
     const join = async () => ask(await (await startHost(t)).dial(addressOf(relay)), {})
+    // One address gets four fifths of the ten connections.
     for (let clients = 0; clients < 8; clients++) await join()
     await assert.rejects(join())
     assert.equal(relay.reach?.().relaying.clients, 8)

@@ -1,4 +1,5 @@
-// When a line counts as slow. `npm run nat -- slow-requests` has real ones.
+// Tests when the line to a peer counts as slow: bytes keep arriving without completing a frame. The
+// receiver then sends an empty frame, a "receipt". `npm run nat -- slow-requests` has real lines.
 import assert from 'node:assert/strict'
 import { afterEach, describe, it } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
@@ -64,6 +65,8 @@ it('a line stays slow while TCP may be repeating a lost packet, unless its peer 
   const onSlow = t.mock.fn()
   const lines = new SlowLines(host as never, { send() {}, onSlow })
   lines.onAdmitted({ status: 'open', remotePeer: 'peer', timeline: {} } as never)
+  // Returns the number of reports so far. Each receipt causes one, which is repeated twice, 750 ms
+  // apart, unless another receipt comes first.
   const reportsAfter = (ms: number): number => {
     for (let passed = 0; passed < ms; passed += 50) t.mock.timers.tick(50)
     return onSlow.mock.callCount()

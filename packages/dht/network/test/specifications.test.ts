@@ -18,6 +18,7 @@ const VISITOR = { ...ALWAYS_HOME, stores: false }
 it('a message of Kademlia may have unknown fields of fixed width, unless they are cut short', () => {
   const key = Buffer.from('key')
   const known = encodeMessage(TYPES.findNode, key)
+  // The tag of field 15 with protobuf's wire type 1 (eight bytes), and with type 5 (four bytes).
   for (const unknown of [
     Buffer.from([15 * 8 + 1, ...Array(8).fill(255)]),
     Buffer.from([15 * 8 + 5, 8, 1, 8, 1])

@@ -1,4 +1,6 @@
-// A silent connection that carries a program's stream. `npm run nat -- gaps` has real gaps.
+// Tests a silent connection that carries a stream of the embedding program. It is not closed at
+// once, but "stalled" for STALL_MS, in case the route returns (../src/libp2p/stalls.ts).
+// `npm run nat -- gaps` has real losses of a route.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { afterEach, describe, it } from 'node:test'

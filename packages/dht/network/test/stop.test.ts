@@ -9,6 +9,10 @@ import { startNode, stopAll } from './world.ts'
 
 after(stopAll)
 
+/**
+ * Two connected nodes. `sayFarewell` lets `a` send a frame and stop, and waits for that frame at
+ * `b`.
+ */
 async function pair() {
   const [atA, atB] = [new Recorder(), new Recorder()]
   const a = await startNode(atA)

@@ -31,6 +31,7 @@ const CLUSTER: ClusterOptions = {
   }
 }
 
+/** A stranger's greeting, which has another quorum than the node. */
 const GREETING = { former: [], isFree: true, placement: 'xor', quorum: [3, 3, 3], nonce: 'n' }
 
 /** @param answer to each frame; undefined: the stranger does not speak the node protocol */

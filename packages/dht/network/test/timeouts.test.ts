@@ -24,6 +24,7 @@ test('on a node that keeps up, a timeout ends once and on time, unless it is can
     t.mock.timers.tick(ms)
     return ended.splice(0).join()
   }
+  // Each step lets this many milliseconds pass, and shows the timeouts that end in it.
   assert.deepEqual([49, 1, 199, 3, 4_747, 1, 10_000].map(after), [
     '',
     '50',

@@ -44,6 +44,7 @@ it('only strangers that are gone, and that the program has not marked, make room
   await host.dialProtocol(used.getMultiaddrs(), '/program/1.0.0')
   await Promise.all([gone, left, used, noted].map((peer) => peer.stop()))
   await until(() => host.getPeers().length === 1)
+  // A new peer that the host has dialled in vain, and then stored with `data`.
   const dialled = async (data: PeerData) => {
     const id = await newId()
     await assert.rejects(host.dial(id))
@@ -63,6 +64,7 @@ it('only strangers that are gone, and that the program has not marked, make room
     await dialled({ metadata: { AgentVersion: new Uint8Array(2 ** 20) } })
   for (const id of [connected.peerId, used.peerId, noted.peerId, discovered.id, ...marked])
     assert.ok(await peerStore.has(id))
+  // The seven above, and as many of the forty large strangers as fit into 32 MiB.
   await until(async () => (await peerStore.all()).length === 7 + 31)
 })
 

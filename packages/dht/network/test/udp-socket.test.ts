@@ -14,6 +14,7 @@ async function open(t: TestContext): Promise<UdpSocket> {
 }
 
 const at = ({ port }: UdpSocket) => ({ host: '127.0.0.1', port })
+/** The port of the discard service, which never answers. */
 const NOBODY = { host: '127.0.0.1', port: 9 }
 const LONG_MS = 60_000
 const A = { token: 'a', peerToken: 'b' }
@@ -31,6 +32,7 @@ it('a node learns at which address others see it', async (t) => {
   )
   const observer = { host: '127.0.0.1', port: node.local.port }
   assert.deepEqual(await socket.seenBy(observer, 'c', LONG_MS), at(socket))
+  // A valid request is `see` and a token, padded to 96 bytes.
   const isAnswered = (text: string, bytes = 96) =>
     answerToSee(Buffer.from(text.padEnd(bytes)), observer) !== undefined
   assert.deepEqual(

@@ -41,7 +41,10 @@ async function client(t: TestContext) {
   return { ask, socket }
 }
 
-/** It passes on `via` unless it remembers. */
+/**
+ * A listener that returns each packet. It names the local address to answer from (`via`), unless
+ * `options.remembers` leaves that to the listener.
+ */
 async function echo(
   t: TestContext,
   ip: string,
@@ -139,6 +142,7 @@ test(
     })
     t.after(() => ports.close())
     const retries = t.mock.method(globalThis, 'setTimeout').mock
+    // Runs the timer at once by which the node tries a taken port again after 15 s.
     const retry = async (): Promise<void> => {
       const {
         arguments: [run],

@@ -14,11 +14,15 @@ const DESCRIPTION = `<root><device><serviceList>
 </serviceList></device></root>`
 
 /**
- * The code with which a request is refused. `lost`: it is carried out, but the connection breaks
- * before the answer.
+ * Returns the UPnP error code with which a request is refused, if any: 718 means that another
+ * machine has the port, and 725 that only permanent leases are supported. With `lost`, the request
+ * is carried out, but the connection breaks before the answer.
  */
 type Refuse = (request: string) => Promise<string | undefined> | string | undefined
 
+/**
+ * A fake router, which is discovered at `search`. `calls` lists the changes that it has answered.
+ */
 async function router(t: TestContext, refuse: Refuse, description = DESCRIPTION) {
   const calls: string[] = []
   /** The machine that each port leads to. */

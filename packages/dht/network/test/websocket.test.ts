@@ -127,6 +127,7 @@ describe('a peer that misbehaves', () => {
   it('is dropped for an invalid frame, or one that is too large', async () => {
     const at = new Recorder()
     const node = await startNode(at, PATIENT)
+    // The header of a binary frame of 1 MiB. The limit is 256 KiB.
     const tooLarge = Uint8Array.of(0x82, 0xff, 0, 0, 0, 0, 0, 0x10, 0, 0)
     for (const frame of [Uint8Array.of(0xff, 0), tooLarge]) {
       const [webSocket, socket] = await openWebSocket(node)

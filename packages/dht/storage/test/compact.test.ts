@@ -17,7 +17,7 @@ import { bytes, put, remove, scanned, text, withFolder } from './words.ts'
 const KEYS = Array.from({ length: 400 }, (_, at) => `k${1_000 + at}`)
 const KEPT = KEYS.filter((_, at) => at % 8 === 0)
 
-/** Of 2 MB, an eighth is left. */
+/** Writes 2 MB, and then removes all but an eighth of it: the keys in KEPT. */
 async function writeAndRemove(storage: Storage): Promise<void> {
   await storage.write(KEYS.map((key) => put(key, key.repeat(1_000))))
   await storage.write(KEYS.filter((key) => !KEPT.includes(key)).map((key) => remove(key)))
@@ -105,6 +105,7 @@ describe('compaction of a storage in use', { skip: process.platform === 'win32' 
       /** What was written last, whether it was acknowledged or not. */
       const written = new Map<string, string>()
       const killed: { left: string; had: typeof acknowledged; maybe: typeof written }[] = []
+      // Copies the folder as a kill would leave it now. The copies are checked at the end.
       const kill = (): void => {
         killed.push({
           left: asKilled(folder, 'killed'),
@@ -251,6 +252,7 @@ describe('the first commit to a compacted copy may free many pages', () => {
 })
 
 describe('a bad copy does not replace the database', { skip: process.platform === 'win32' }, () => {
+  // Each way to spoil the copy is named by a part of the message that refuses it.
   const spoilers = {
     'the copy is damaged': (file: string) => truncateSync(file, 16 * 1024),
     'entries in': (file: string, older: string) => cpSync(older, file)

@@ -152,7 +152,10 @@ interface Holding {
   readonly why: Promise<string>
 }
 
-/** @param container the name of one to run in */
+/**
+ * Starts a process that opens the folder and keeps it open. With `container`, it runs in a
+ * container of that name.
+ */
 function hold(folder: string, flags: readonly string[] = [], container?: string): Holding {
   const command = [process.execPath, ...flags, join(import.meta.dirname, 'hold-child.ts'), folder]
   const within = ['unshare', ...CONTAINER, 'sh', '-c', `hostname ${container}; exec "$0" "$@"`]

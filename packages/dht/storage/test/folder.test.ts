@@ -19,7 +19,7 @@ import { openLmdbEngine } from '../src/lmdb/engine.ts'
 import { openLmdbStorage } from '../src/open.ts'
 import { bytes, put, withFolder } from './words.ts'
 
-/** A folder with a database of some size, closed. */
+/** Leaves a closed database of 200 records in the folder, and returns its file. */
 async function filled(folder: string): Promise<string> {
   const storage = await openLmdbStorage({ folder, nodeId: 'us' })
   const value = new Uint8Array(5_000).fill(1)
@@ -87,7 +87,7 @@ describe('the folder', () => {
   )
 })
 
-/** Asked to, the storage starts afresh, as another actor, and keeps the damaged file. */
+/** Checks that with `replaceDamaged`, the storage starts empty and keeps the damaged file. */
 async function replaced(folder: string, file: string): Promise<void> {
   const damaged = readFileSync(file)
   const storage = await openLmdbStorage({ folder, nodeId: 'me', replaceDamaged: true })
@@ -101,6 +101,8 @@ async function replaced(folder: string, file: string): Promise<void> {
 }
 
 describe('the database file', () => {
+  // The error code, a title, and the damage. ../src/lmdb/check.ts lists the offsets in LMDB's
+  // pages.
   const bad: [string, string, (file: string) => void][] = [
     ['NOT_A_DATABASE', 'empty', (file) => writeFileSync(file, '')],
     ['NOT_A_DATABASE', 'text', (file) => writeFileSync(file, 'hello '.repeat(10_000))],
@@ -220,6 +222,7 @@ describe('the database file', () => {
     }))
 })
 
+/** Bytes that look random, and are the same in each run. */
 function noise(length: number): Buffer {
   const bytes = Buffer.alloc(length)
   for (let i = 0, state = 1; i < length; i++) {
@@ -229,13 +232,17 @@ function noise(length: number): Buffer {
   return bytes
 }
 
-/** Where the root of the main tree begins. */
+/**
+ * The offset of the main tree's root page. Each of the two meta pages has its transaction's number
+ * at byte 152, and the number of that root page at 136. The later transaction counts.
+ */
 function treePage(file: string): number {
   const content = readFileSync(file)
   const newest = content.readBigUInt64LE(152) > content.readBigUInt64LE(4_096 + 152) ? 0 : 4_096
   return Number(content.readBigUInt64LE(newest + 136)) * 4_096
 }
 
+/** Drops the last node from a page's list of nodes, whose end is stored at byte 20. */
 function shrinkList(file: string, page: number): void {
   const end = readFileSync(file).readUInt16LE(page + 20)
   overwrite(file, page + 20, Buffer.from([end - 2]))

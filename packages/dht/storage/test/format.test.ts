@@ -1,4 +1,5 @@
-// The format number rises once records may name their code by its hash, or have tagged fields.
+// Tests that a database's format number rises from 4 while it has a "mark", an entry that says that
+// its records may name their code by its hash (5), or have tagged fields (6).
 import assert from 'node:assert/strict'
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'

@@ -25,6 +25,8 @@ it(
         CHILD,
         folder
       ])
+      // `torn`: a batch was stored in part. `group`: a large put and two removals in one commit.
+      // `spilled`: a batch so large that LMDB writes pages before its commit.
       assert.deepEqual(JSON.parse(stdout), {
         refusal: 'DISK_FULL',
         torn: false,

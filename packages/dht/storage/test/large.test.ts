@@ -120,6 +120,7 @@ test('a compaction sorts the keys that have changed meanwhile in runs', {
   await compaction.copy().finally(() => (Array.prototype.sort = sort))
   assert.deepEqual(
     sorted.filter((keys) => keys >= 1_000),
+    // A run has at most 20,000 keys.
     [20_000, 1_000]
   )
 })

@@ -33,6 +33,7 @@ it('a native read transaction enters this process in the list of readers, which 
       nativeAddon: { Txn: new (env: unknown, flags: number) => { abort(): void } }
     }
   ).nativeAddon
+  // This flag makes the transaction read-only.
   const entry = new Txn(root.env, 0x20000)
   assert.match(root.readerList(), new RegExp(`^ *${process.pid} `, 'm'))
   entry.abort()

@@ -1,4 +1,4 @@
-// The engine with LMDB: the conformance suite, with commits that are made to fail.
+// Tests the LMDB engine without a log: the conformance suite, and what is particular to its file.
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -36,6 +36,7 @@ function frameOf(log: Buffer, word: string): number {
   return at - (at % LOG_BLOCK_BYTES)
 }
 
+/** Opens the folder, and returns the keys of its records, which must match those of its index. */
 async function found(folder: string): Promise<string> {
   const storage = await openLmdbStorage({ folder })
   const keys = scanned(storage, 'record')
@@ -167,6 +168,8 @@ describe('a log that is damaged', () => {
       const left = await killed(folder)
       const log = writtenPart(readFileSync(logOf(left)))
       const begin = frameOf(log, 'value of e')
+      // A frame has a head of 22 bytes, with the length of its content at byte 4
+      // (../src/log/frame.ts).
       const length = 22 + log.readUInt32LE(begin + 4)
       const database = readFileSync(join(left, 'halley.mdb'))
       for (let at = 0; at < length; at += at < 40 ? 1 : 7) {

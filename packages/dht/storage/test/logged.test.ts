@@ -24,7 +24,7 @@ import { asKilled, logOf, withLog } from './logs.ts'
 import { ACTOR, onDisk } from './on-disk.ts'
 import { bytes, put, remove, scanned, text, withFolder } from './words.ts'
 
-/** A storage with a log, and its database, whose methods a test can replace. */
+/** A storage with a log. The methods in `hurt` replace those of its database. */
 async function opened(folder: string, hurt: Partial<LmdbEngine> = {}): Promise<Storage> {
   const base = { ...(await openLmdbEngine(join(folder, 'halley.mdb'), 1_000_000)), ...hurt }
   return createStorage(await createLoggedEngine(base, join(folder, 'halley.log')), ACTOR)
@@ -87,8 +87,8 @@ describe('the log under random writes, checkpoints, failures and kills', () => {
 })
 
 /**
- * Commits, large commits, checkpoints, failures, kills and reopenings, drawn from a seed, compared
- * with a model after each.
+ * Runs random commits, checkpoints, failures and kills, and compares the storage with a model after
+ * each step. `wait` lets the time for a checkpoint pass.
  */
 async function live(
   seed: number,
@@ -99,6 +99,8 @@ async function live(
   const below = draws(seed)
   const model = new Map<string, string>()
   let folder = first
+  // While `holds` is set, a checkpoint waits for `letGo`. Without `room`, the database cannot
+  // reserve space for the changes in the log.
   let [holds, room] = [false, true]
   let release = (): void => {}
   const hurt = async (folder: string): Promise<Storage> => {
@@ -125,6 +127,8 @@ async function live(
   }
   let storage = await hurt(made(folder))
   for (let step = 0; step < 60; step++) {
+    // 0 to 4: a write. 5 and 6: a checkpoint. 7: a held checkpoint continues. 8: a kill and a
+    // restart. 9: a write while the disk fails.
     const action = below(10)
     if (action < 5) {
       const batch = Array.from({ length: 1 + below(30) }, () => drawnChange(below))
@@ -215,6 +219,7 @@ function drawnChange(below: (n: number) => number): Change {
     : put(key, `${below(1_000)}`.repeat(1 + below(200)), space)
 }
 
+/** A seeded generator of integers below `n`. */
 function draws(seed: number): (n: number) => number {
   let state = seed * 7_919
   return (n) => {
@@ -282,6 +287,7 @@ it(
       const clock = { now: 0, stepMs: 0 }
       t.mock.method(performance, 'now', () => (clock.now += clock.stepMs))
       const blocking = t.mock.method(fs, 'writeSync')
+      // Makes `count` writes, and returns how many of them were synchronous.
       const blocked = async (count: number, bytes = LOG_BLOCK_BYTES): Promise<number> => {
         blocking.mock.resetCalls()
         for (let left = count; left > 0; left--)

@@ -36,6 +36,7 @@ it(
         join(import.meta.dirname, 'pending-child.ts'),
         folder
       ])
+      // `left` would list the rounds whose checkpoint has failed, and so has left the log behind.
       assert.deepEqual(JSON.parse(stdout), { left: [], lost: [] })
       assert.equal(stderr, '')
     })
@@ -51,6 +52,8 @@ it(
         folder
       ])
       assert.deepEqual(JSON.parse(stdout), {
+        // `wrote` and `tooSoon`: a write or a recovery has succeeded while the disk was read-only.
+        // `same`: a restart has found the same keys.
         refusals: ['WRITE_FAILED'],
         wrote: false,
         tooSoon: false,

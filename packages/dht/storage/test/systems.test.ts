@@ -39,6 +39,7 @@ describe('pages of another size', () => {
       for (const [i, key] of keys.entries())
         assert.deepEqual(again.read('record', bytes(key)), valueAt(i), key)
       await again.close()
+      // LMDB's first page has the page size at byte 48.
       assert.equal(readFileSync(file).readUInt32LE(48), 16_384)
     }))
 

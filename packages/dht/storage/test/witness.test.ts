@@ -1,5 +1,6 @@
-// The witness tells a database that was overwritten with an older copy from one that was only
-// touched, or that has crashed.
+// Tests the witness, an empty file whose name counts the writes (../src/folder/witness.ts). It
+// tells a database that was overwritten with an older copy from one that was only touched, or that
+// has crashed.
 import assert from 'node:assert/strict'
 import {
   chmodSync,

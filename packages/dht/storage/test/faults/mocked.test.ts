@@ -1,5 +1,6 @@
-// Errors at each write and sync, before and after the bytes arrive, and then a kill. The costly
-// workloads get fewer errors here; preloaded.test.ts has all combinations.
+// Injects an error at each write and sync of a workload, before and after the bytes arrive, and
+// then checks what a kill would leave (trials.ts). The costly workloads get fewer kinds of error
+// here; preloaded.test.ts has all combinations.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'

@@ -1,4 +1,6 @@
-// Each error at each system call that writes or syncs, also within LMDB, and then a kill.
+// Injects each kind of error at each system call that writes or syncs, and then checks what a kill
+// would leave. The calls are intercepted by a preloaded library (preload.c), so those within LMDB
+// fail too.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
