@@ -22,6 +22,7 @@ test('counts: packets, queries and answers of the Mainline node are counted', as
   const { packetsIn, packetsOut, packetsDropped, answersUnasked, pings, refusedWrong } =
     wired.counts.all()
   assert.deepEqual(
+    // The wrong token and the unknown method both count as wrong queries.
     [packetsIn, packetsDropped, answersUnasked, pings, refusedWrong],
     [5, 1, 1, 1, 2]
   )

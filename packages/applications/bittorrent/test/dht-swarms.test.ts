@@ -14,6 +14,10 @@ import { plain } from './mainline/wired.ts'
 import { atPort, CLIENT, hash, idle, portsOf, range, WANT } from './swarm/stub-node.ts'
 import { MemoryNetwork } from './table/memory-network.ts'
 
+/**
+ * Two swarms, each with one peer whose port is the swarm's number, under these rules. `shown` gives
+ * the ports that are offered, all ports of the swarm, and the number of swarms in a sample.
+ */
 async function served(rules: Partial<Rules>) {
   const store = new MemorySwarms()
   for (const swarm of [1, 2]) await store.announce(hash(swarm), atPort(swarm), {})

@@ -23,12 +23,14 @@ const split = ({ offered }: { offered: string[] }) =>
   [false, true].map((isSix) => offered.filter((peer) => peer.startsWith('[') === isSix).length)
 const policy = (perClient: string, answer: string) =>
   `export default { perClient: ${perClient}, onGet: ({ payload: { client, peers } }) => ${answer} }`
+/** The answer of a tracker object that admits three clients at a time. */
 const THREE = "peers.length < 3 ? peers : { refuse: 'full' }"
 
 test('a gateway', async (t) => {
   const node = await loneNode(t)
   await using gateway = await proxiedGateway(node)
   const { admin, announce } = gateway
+  // A new swarm with so many leechers of IPv4 and of IPv6.
   const swarmOf = async (fours: number, sixes: number) => {
     const hash = randomBytes(20)
     const ips = [...range(fours).map(v4), ...range(sixes).map(v6)]
@@ -85,6 +87,7 @@ test('a gateway', async (t) => {
   })
 
   await t.test('gives the other version the free places', async () => {
+    // What is offered to a client of IPv4 that is in the swarm, and to one of IPv6 that is not.
     const shares = async (hash: Buffer, more: string) => [
       split(await announce(hash, v4(1), 1, as(0, `&left=1${more}`))),
       split(await announce(hash, v6(99), 0, as(99, `&left=1${more}`)))
@@ -145,6 +148,9 @@ test('a gateway', async (t) => {
     async () => {
       await using both = await proxiedGateway(node, { tracker: ['127.0.0.1:0', '[::1]:0'] })
       const hash = await swarmOf(210, 80)
+      // For each IP version: the bytes of the IP and UDP headers, those of a peer, and the number
+      // of peers in an answer. They follow a head of 8 bytes, and 12 for the interval and the
+      // counts.
       for (const [index, headers, width, peers] of [
         [0, 28, 6, 200],
         [1, 48, 18, 67]
@@ -256,6 +262,7 @@ test('a gateway', async (t) => {
       const [id, hash, denied] = [await udp.connect(), randomBytes(20), randomBytes(20)]
       await admin.replaceList('deny', [denied.toString('hex')])
       const web = await browser(t, gateway.tracker, hash, 'a')
+      // The intervals by HTTP, by UDP and for a denied torrent, the least one, and a browser's.
       const intervalsAt = async (random: number) => {
         const { mock } = t.mock.method(Math, 'random', () => random)
         const http = await announce(hash, v4(1), 1)

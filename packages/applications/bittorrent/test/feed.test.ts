@@ -12,7 +12,10 @@ import { MemoryNetwork } from './table/memory-network.ts'
 
 type Gateway = ReturnType<MemoryNetwork['gateway']>
 
-/** `faults` loses requests to the feed's object, or their answers. */
+/**
+ * A network for gateways, whose feed is a real ordered object. `faults` loses the requests to that
+ * object, or their answers.
+ */
 async function start(t: TestContext) {
   const cluster = await createTestNetwork({ nodes: 3 })
   t.after(() => cluster.close())
@@ -33,6 +36,7 @@ async function start(t: TestContext) {
   return { network, faults }
 }
 
+/** A client of the user `ann` reports its total of uploaded bytes to a gateway. */
 function report(
   { traffic }: Gateway,
   uploaded: number,
@@ -56,6 +60,7 @@ function report(
   })
 }
 
+/** The sum of one field over a user's entries in the feed. */
 async function sumAt(
   { feed }: Gateway,
   name: 'uploaded' | 'seedingSeconds' | 'completed',
@@ -92,6 +97,8 @@ test('a reader that resumes gets each credit once and in order, whatever crashes
     read.push(...(await gateways[at]!.feed.read(read.length, limit)).entries)
   const planted = (error: Error) => assert.match(`${error.message} ${error.cause}`, /planted/)
   for (const user of totals.keys()) await send(0, user)
+  // Faults: 0 loses the requests to the feed, 1 and 2 their answers, and 3 the gateway's writes to
+  // its log. After 2, 3 and 4 the gateway crashes. The other numbers are no fault.
   const step = fc.record({ at: fc.nat(2), user: fc.nat(2), fault: fc.nat(7) })
   const steps = await fc.sample(fc.noBias(step), { seed: 57, numRuns: 60 })
   for (const [index, { at, user, fault }] of steps.entries()) {
@@ -100,7 +107,7 @@ test('a reader that resumes gets each credit once and in order, whatever crashes
     const isLogLost = fault === 3
     network.fails = (_, isWrite) => isWrite && isLogLost
     await send(at, user).catch(planted)
-    // In the last case, the gateway crashes before anybody has published its entry.
+    // With fault 4, the gateway crashes before anybody has published its entry.
     if (fault !== 4)
       await Promise.all([
         resume(at, 2).catch(planted),

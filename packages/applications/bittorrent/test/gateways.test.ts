@@ -12,6 +12,7 @@ import { rawClient } from './mainline/clients.ts'
 import { announcePath, browser, httpGet, percent, textOf, UdpClient } from './tracker/client.ts'
 
 const hashOf = (byte: number) => Buffer.alloc(20, byte)
+/** The ports of compact IPv4 peers, which have four bytes of address and two of port. */
 const portsOf = (values: readonly Buffer[] = []) =>
   values.map((value) => value.readUInt16BE(4)).sort()
 const offer = (name: string) => ({ offer_id: name, offer: { type: 'offer', sdp: `v=0 ${name} é` } })
@@ -38,6 +39,7 @@ test('gateways', async (t) => {
     (await httpGet(at.tracker!, prefix + announcePath(hash, port, more))).answer
   const reasonOf = (answer: ReadonlyMap<string, unknown>) =>
     answer.has('failure reason') && textOf(answer, 'failure reason')
+  // Changes settings at one gateway, and waits until the other has them.
   const configure = async (settings: Record<string, unknown>) => {
     const wanted = JSON.stringify(await here.admin.configure(settings))
     await until(
@@ -244,6 +246,7 @@ test('gateways', async (t) => {
     const gauges = here.metrics
       .filter(({ name }) => name.includes('network'))
       .map(({ read }) => read())
+    // The network's swarms, seeds and leechers.
     assert.deepEqual(gauges, [2, 1, 2])
     assert.deepEqual((await there.admin.busiest(1)).swarms, [
       { infoHash: two.toString('hex'), seeds: 0, leechers: 2, completed: 0, source: 'tracker' }
@@ -321,6 +324,7 @@ test('gateways', async (t) => {
       const { entries } = await here.admin.readFeed({ limit: 100 })
       assert.deepEqual(
         entries.flatMap((entry) => (entry.key === key ? entry.uploaded : [])).sort((a, b) => a - b),
+        // The steps between the totals, which add up to 200 although two info-hashes report them.
         [30, 40, 60, 70]
       )
     }

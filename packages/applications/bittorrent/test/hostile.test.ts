@@ -53,6 +53,7 @@ test('one address cannot take all connections of the HTTP tracker', manyAddresse
   }
   const first = await accepted()
   for (let count = 1; count < 20; count++) await accepted()
+  // One address gets eight of the ten connections, so 12 of its 20 are refused.
   assert.equal(counts.all().trackerBusy, 12)
   await once(first.destroy(), 'close')
   assert.equal((await accepted()).destroyed, false, 'a closed connection frees its slot')

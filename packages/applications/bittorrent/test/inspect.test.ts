@@ -17,6 +17,7 @@ import { browser } from './tracker/client.ts'
 const code = await readFile(new URL('../src/swarm/swarm.aso.js', import.meta.url), 'utf8')
 const hex = (hash: Buffer) => hash.toString('hex')
 
+/** Reads a listing page by page, to its end. */
 async function pagesOf<Page extends { next?: string }>(
   read: (after?: string) => Promise<Page>
 ): Promise<Page[]> {
@@ -90,6 +91,7 @@ test('swarms in objects', async (t) => {
   await answer(`${hex(hashes[4]!)}/1`, 2, 0)
   await node.put(`bittorrent/4/${hex(hashes[5]!)}`, { value: 'a squatter' })
   await node.put(`elsewhere/4/${hex(hashes[0]!)}`, { value: 'no swarm' })
+  // The seeds and leechers of swarms 0 to 4.
   const expected = [
     [1, 1],
     [0, 1],

@@ -22,6 +22,7 @@ function policyAt(t: TestContext, network: TestNetwork, at: number, folder?: str
 }
 
 const hash = (at: number) => Buffer.from(at.toString(16).padStart(40, '0'), 'hex')
+/** The info-hashes with the numbers from `from` up to `to`, exclusive, as one run of bytes. */
 const hashes = (from: number, to: number) =>
   Buffer.concat(Array.from({ length: to - from }, (_, at) => hash(from + at)))
 
@@ -36,6 +37,7 @@ test('policy: changes on both sides of a partition are all kept, and keys expire
   await network.advance('10s')
   await a.lists.deny.change(hashes(100, 200), NEVER)
   await b.lists.deny.change(hashes(200, 300), NEVER)
+  // An entry that expires at the time 0 is removed. So 50 to 299 stay denied.
   await b.lists.deny.change(hashes(0, 50), 0)
   await a.lists.keys.change(keyBytes('short'), Math.ceil(network.time / 1_000) + 40)
   await b.lists.keys.change(keyBytes('long'), NEVER)

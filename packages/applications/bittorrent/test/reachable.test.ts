@@ -29,6 +29,7 @@ test('a gateway offers only peers within reach', async (t) => {
     const hash = randomBytes(20)
     const peers = ['127.0.0.1', '192.168.1.5', '192.0.2.1', '::1', 'fd00::1', '2001:db8::1']
     for (const [at, ip] of peers.entries()) await gateway.announce(hash, ip, at + 1)
+    // The ports that a client at `ip` is offered. Each is its peer's place in `peers`, from 1.
     const portsFor = async (ip: string) =>
       (await gateway.announce(hash, ip, 0)).offered
         .map((peer: string) => Number(peer.at(-1)))

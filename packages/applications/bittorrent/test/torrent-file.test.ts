@@ -4,6 +4,7 @@ import { hash } from 'node:crypto'
 import { test } from 'node:test'
 import { infoHashesOf } from '../src/policy/torrent-file.ts'
 
+/** The bencoded entries that make an `info` dictionary one of version 1, and of version 2. */
 const PIECES = `6:pieces20:${'\xfe'.repeat(20)}`
 const V2 = `9:file treed1:ad0:d6:lengthi1eeee12:meta versioni2e`
 

@@ -9,9 +9,11 @@ import { serveGuarded } from '../../../../test/support/served.ts'
 import { until } from '../../../../test/support/wait.ts'
 import { Access } from '../src/common/access.ts'
 
+/** Ann may write and Bob may read everything. Cy may write only names that begin with `cy`. */
 const USERS = 'write ann:one\nread bob:two\nwrite:cy cy:three\n'
 const basic = (user: string) => `Basic ${Buffer.from(user).toString('base64')}`
 
+/** A request and the status that it must get. `user` is `name:password`, or '' for a stranger. */
 type Case = readonly [user: string, method: string, path: string, status: number, body?: string]
 
 async function statusOf(url: string, [user, method, path, , body]: Case): Promise<number> {

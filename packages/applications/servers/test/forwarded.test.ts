@@ -27,6 +27,7 @@ import {
 } from '../src/common/forwarded.ts'
 
 const LISTED = ['--http-proxy', '127.0.0.1']
+/** The headers of a proxy that has taken a request for https://www.example from 192.0.2.7. */
 const PROXIED = {
   'x-forwarded-for': '198.51.100.1, 192.0.2.7',
   'x-forwarded-proto': 'https',
@@ -62,6 +63,7 @@ async function redirecting(t: TestContext): Promise<string[]> {
 
 test('only listed proxies are believed about the client, and strangers about the URL only if none is listed', () => {
   const forwarded = 'for=198.51.100.1;proto=https;host="www.example:8443", For="[2001:db8::1]:4711"'
+  // Each request comes from 10.0.0.1. `expected` is the client and the origin of its URL.
   for (const [listed, socket, headers, expected] of [
     [['10.0.0.0/8'], {}, PROXIED, '192.0.2.7 https://www.example'],
     [

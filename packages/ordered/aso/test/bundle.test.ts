@@ -9,6 +9,9 @@ import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { readObject, scriptOf } from '../src/source.ts'
 import { bundled, failed, run, succeeded, write } from './support.ts'
 
+/**
+ * `old` is CommonJS, `both` has builds for browsers and for Node.js, and `disk` needs Node's `fs`.
+ */
 const PACKAGES = {
   'node_modules/old/package.json': '{}',
   'node_modules/old/index.js':

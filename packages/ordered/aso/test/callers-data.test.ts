@@ -137,6 +137,7 @@ test('onPut, onUpgrade and onMerge reach private fields, and their copies of thi
 })
 
 test('an argument with a property that its type lacks is refused, by that name', async (t) => {
+  // Unless a case names a wrong value, that is the fitting one with the property `extra`.
   const cases: [type: string, fitting: Value, wrong?: Value][] = [
     ['{ name?: string }', { name: 'a' }],
     ['{ inner: Named }', { inner: { name: 'a' } }, { inner: { name: 'a', extra: 1 } }],
@@ -155,6 +156,7 @@ test('an argument with a property that its type lacks is refused, by that name',
     ['Partial<this>', { title: 'a' }],
     ['Tree', { children: [{ children: [] }] }, { children: [{ children: [], extra: 1 }] }]
   ]
+  // These types admit any property.
   const open = [
     'Record<string, number>',
     '{ [key: string]: number }',

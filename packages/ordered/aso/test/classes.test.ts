@@ -8,6 +8,7 @@ import type { Value } from '@halley/sandbox'
 import { Refusal } from '../src/index.ts'
 import { bundled, failed, instanceOf, run, succeeded, warningsOf } from './support.ts'
 
+/** A class with each kind of member. Only `book` and the inherited `audits` are public methods. */
 const SEATS = {
   'my séats.ts': `import { comet } from 'halley-dht/object'
     import { Base } from './lib/index.ts'
@@ -47,6 +48,7 @@ it('a class keeps its fields, private ones too, and describes itself', async (t)
   assert.deepEqual(await seats.call('book', 13, null), [2, 2, true, 2, 'none', true])
   assert.equal(await seats.call('audits'), 2)
   assert.deepEqual(seats.state, { '#audits': 2, taken: { 12: 'alice', 13: 'alice' }, '#count': 2 })
+  // A call without a method's name returns the description of the class.
   assert.deepEqual(await seats.call(), {
     name: 'Seats',
     ordered: true,
@@ -295,6 +297,9 @@ it('a namespace that is declared with the keyword `module` is refused, with what
   await assert.rejects(bundled(t, files), { message: /types\.ts.*Use `namespace/ })
 })
 
+/**
+ * The types that PARAMETERS use. `far.ts` and `package` do not exist, and `broken.ts` is invalid.
+ */
 const TYPES = `import type { Far } from './far.ts'
   type Colour = 'red' | 'green'
   type Id = string & { brand: 'id' }
@@ -323,6 +328,7 @@ const IMPORTED = {
   'model/point.ts': 'export default interface Point { x: number }'
 }
 
+/** A method's parameters, the lists of arguments that it accepts, and those that it refuses. */
 const PARAMETERS: readonly (readonly [declared: string, right: Value[][], wrong: Value[][]])[] = [
   ['a: number, b?: string', [[1], [1, 'x'], [1, null]], [[], ['1'], [null], [1, 2], [1, 'x', 3]]],
   ['a: Colour | -1 | true', [['red'], [-1], [true]], [['blue'], [1], [false]]],

@@ -1,4 +1,5 @@
-// Tests which globals a bundle asks the sandbox for, and what packages may do while they start.
+// Tests which globals a bundle asks the sandbox for, and what packages may do while they start. A
+// bundle names groups of globals in its line `// halley globals:`.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { isBundle } from '@halley/model'
@@ -100,6 +101,7 @@ it('a package that only salts a hash may draw a number while it starts', async (
       'a.js': `import { salt, draw } from '${name}'\nexport default { onGet: () => [salt > 0, draw() !== draw()] }`,
       [`node_modules/${name}/index.js`]: 'export const draw = () => Math.random(), salt = draw()'
     })
+  // The two packages have the same code. The bundler knows `immutable` by its name.
   assert.deepEqual(succeeded(await run(await codeWith('immutable'), {})).reply, [true, true])
   assert.match(
     failed(await run(await codeWith('ids'), {})).message,

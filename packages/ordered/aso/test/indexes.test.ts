@@ -5,6 +5,7 @@ import { bundled, failed, instanceOf, run, succeeded } from './support.ts'
 
 const IMPORT = "import { count, indexes, query } from 'halley-dht/object'\n"
 
+/** The description that a class gives of itself when it is called without a method's name. */
 async function described(t: TestContext, files: Record<string, string>) {
   const outcome = await run(await bundled(t, files), { caller: { id: 'alice', payload: [] } })
   return succeeded(outcome).reply as Record<string, unknown>
@@ -83,6 +84,9 @@ it('gives no meaning to static members without the import', async (t) => {
 const BEST = "static indexes = indexes({ best: { key: ['score'] } });"
 const keyed = (key: string): string => `static indexes = indexes({ best: { key: [${key}] } })`
 
+/**
+ * Members that are added to a class with the fields `score`, `tags` and `home`, and the refusal.
+ */
 const REFUSED: readonly (readonly [members: string, says: RegExp])[] = [
   [keyed("'scroe'"), /names scroe, which is not a stored field; the class has score, /],
   [`get double() { return 2 } ${keyed("'double'")}`, /names double, which is not a stored field/],

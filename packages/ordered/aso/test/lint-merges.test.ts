@@ -5,17 +5,20 @@ import { test } from 'node:test'
 import { warningsOf } from '../src/lint.ts'
 import { bundled, run, warningsOf as warningsInBundle } from './support.ts'
 
+/** The warnings about merges that the code gets, one on each line. */
 const linted = (code: string) =>
   warningsOf(code, [])
     .flatMap(({ message, isAboutMerges }) => (isAboutMerges ? message : []))
     .join('\n')
 
+/** Merges two siblings in the sandbox. Returns `merged`, or the error as JSON. */
 async function outcomeOfMerge(code: string, state = {}): Promise<string> {
   const siblings = ['a', 'b'].map((version) => ({ state, version, writtenAt: 1 }))
   const outcome = await run(code, { type: 'merge', siblings }, state)
   return outcome.ok ? 'merged' : JSON.stringify(outcome.error)
 }
 
+/** A single object with this body of `onMerge`, these other members, and `top` before it. */
 const merging = (body: string, members = '', top = '') =>
   `${top}\nexport default { async onMerge(siblings) { ${body} }, ${members} }`
 

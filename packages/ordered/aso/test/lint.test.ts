@@ -178,6 +178,7 @@ test('the work is linear in the size of the code', (t) => {
   for (const [name, programOf] of Object.entries(WIDE)) {
     const [small, large] = [stepsFor(programOf(100)), stepsFor(programOf(400))]
     t.diagnostic(`${name}: ${small}, ${large}`)
+    // Linear work would grow fourfold, and quadratic work sixteenfold.
     assert.ok(large < 4.4 * small, `${name}: ${small} steps, and ${large} for four times the size`)
   }
 })

@@ -24,6 +24,10 @@ async function check(
   return code
 }
 
+/**
+ * `run` returns '4' if fields are assigned in the constructor, as for targets before ES2022. If
+ * they are defined as in modern JavaScript, `total` is computed before `count` is set, and is NaN.
+ */
 const ORDER = `class Line { total = this.count * 2; constructor(public count: number) {} }
   export default class Order { #n = 2; run() { return String(new Line(this.#n).total) }
     fail() { throw new Error('no') } }`
@@ -230,6 +234,7 @@ it('a package is bundled in the build that runs without a DOM and without Node.j
   }
 })
 
+/** A class that imports a CommonJS module with this body, as a file or as the package `old`. */
 const usesOld = (body: string, path = 'old.cjs') => ({
   'a.js': `import old from '${path === 'old.cjs' ? './old.cjs' : 'old'}'\nexport default class { run() { return old(1) } }`,
   [path]: body
@@ -266,6 +271,10 @@ it('CommonJS that relies on sloppy mode is named', async (t) => {
   )
 })
 
+/**
+ * A package that reads the clock twice while it loads, and twice in each call of `read`. WATCHES
+ * has it as an ES module and as CommonJS.
+ */
 const WATCH =
   'const now = Date.now, start = [now(), +new Date()], read = () => [...start, now(), +new Date()]'
 const WATCHES = [`${WATCH}\nexport { read }`, `${WATCH}\nexports.read = read`]

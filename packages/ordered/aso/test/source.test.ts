@@ -57,6 +57,7 @@ it('a file is UTF-8, and only one of an installed package may have a NUL', async
   assert.match(await readObject(file), /a\\0b/)
 })
 
+/** Sources whose types cannot be stripped, with the place and the text of the error. */
 const BROKEN: readonly (readonly [text: string, line: number, column: number, says: RegExp])[] = [
   ['export default {\n  a: 1 as\n}', 3, 1, /^x\.ts:3:1: Unexpected token/],
   [

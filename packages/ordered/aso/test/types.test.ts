@@ -1,4 +1,5 @@
-// Tests what the types refuse, with the text and position of each compiler error.
+// Tests which mistakes in an object TypeScript refuses, given Halley's types. Each mistake is
+// written to a file of its own, and the compiler runs once over all of them.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -137,6 +138,7 @@ for (const [at, { name, says }] of BAD.entries()) {
   it(`types refuse ${name}`, () => {
     const said = complaints.get(`bad-${at}.ts`) ?? ''
     assert.match(said, says)
+    // `sourceOf` puts the mistake on line 7.
     assert.match(said, /^7: /)
   })
 }

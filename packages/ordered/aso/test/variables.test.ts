@@ -4,6 +4,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { bundled, failed, instanceOf, run } from './support.ts'
 
+/**
+ * Each `change…` method changes another kind of variable of the author. `usePackages` changes only
+ * those of packages.
+ */
 const LEDGER = {
   'ledger.ts': `import { comet } from 'halley-dht/object'
     import { Lru, count, makeBound, makeLazy, makeParser, next, stats } from 'counting'

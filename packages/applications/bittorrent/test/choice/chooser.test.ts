@@ -10,6 +10,7 @@ test('the peers behind one public address take turns, beside its latest seed and
   const swarms = chosenSwarms(table, { choose: (_hash, _client, candidates) => candidates })
   for (let port = 1; port <= 8; port++)
     await swarms.announce(HASH, { ip: '203.0.113.1', port }, { seed: port === 3 })
+  // An address gets four places: its seed (3), its latest leecher (8), and two of the other six.
   const seen = new Set<number>()
   // A peer misses all 100 draws with a probability below 1e-17.
   for (let draw = 0; draw < 100; draw++) {

@@ -33,6 +33,7 @@ test('a public address or /64 has four places, and a private one any number', ()
 
 test('a chooser gets the client, and the other peers with their times', async () => {
   const peers = [{ ...atPort(1), seed: true }, leecher(2), leecher(1, '10.0.0.2'), leecher(3)]
+  // What the store and the chooser are told when the client at this port asks for peers.
   const told = async (port: number, want: Partial<PeerQuery> = {}, sample?: number) => {
     const seen: Record<string, unknown> = {}
     const store = {
@@ -75,6 +76,7 @@ test('an object sees the candidates in any order, with the bits that they share 
     leecher(3, '192.0.2.1')
   ]
   const draws = range(300).map(() => peersFor(CLIENT, candidates))
+  // Three peers have six orders.
   assert.equal(new Set(draws.map((peers) => portsOf(peers).join())).size, 6)
   assert.deepEqual(
     draws[0]!.sort((a, b) => a.port - b.port),
@@ -196,7 +198,11 @@ test('what an object declares', async () => {
   )
 })
 
-/** The object answers with the number of its runs in this swarm, after `body`. */
+/**
+ * A tracker object that counts its runs for each swarm in `count`, runs `body`, and answers with
+ * the count as a port. `runs` resolves to that count, or to the code of the error. `inTurn` asks
+ * about swarm 1 as the clients at these ports.
+ */
 function counting(t: TestContext, body: string, count = 'this.runs') {
   const reports: string[] = []
   const report = (kind: string) => () => void reports.push(kind)
@@ -233,6 +239,8 @@ test('a state that outgrows a limit is reset, unless the object fails without it
       `${text} = 'x'.repeat(400_000 * ${count} * client.port)`,
       count
     )
+    // A state may take 1 MiB. Port 3 exceeds that even in a first run, so the state stays. Port 1
+    // exceeds it in its third run, so the state is reset.
     assert.deepEqual(await inTurn([1, 3, 1, 1, 1]), [1, 'SWARM_REFUSED', 2, 1, 2])
     assert.deepEqual(reports, ['failed', 'reset'])
   }
@@ -248,6 +256,7 @@ test('a large state is also reset if it costs too many instructions, but not for
 
 test('beyond 16 MiB, the states that were used least recently begin again', async (t) => {
   const { runs } = counting(t, `this.text ||= 'x'.repeat(1_000_000)`)
+  // Sixteen such states fit, so swarm 17 displaces swarm 2.
   for (const swarm of [1, 1, ...range(16), 1, 17]) await runs(swarm)
   assert.deepEqual([await runs(1), await runs(3), await runs(2)], [5, 2, 1])
 })
@@ -308,6 +317,7 @@ test('a client of the DHT is stored although a busy node does not read its swarm
 test('swarms take turns, and a crowded swarm or address leaves room for the others', async () => {
   const turns = new Turns()
   const served: string[] = []
+  // Queues requests until one is refused or there are `most`. Returns how many were queued.
   const fill = (
     swarmOf: (at: number) => string,
     addressOf: (at: number) => number,
@@ -361,6 +371,7 @@ test('swarms take turns, and a crowded swarm or address leaves room for the othe
 })
 
 test('proximity: the edges of what is near, and of a swarm that counts as timed', async (t) => {
+  // So many peers with this round trip to the gateway, or with none measured.
   const at = (length: number, rttMs?: number, seed = false) =>
     range(length).map((port) => ({ ...atPort(port), seed, ...(rttMs !== undefined && { rttMs }) }))
   const offered = (swarm: SwarmPeer[], rttMs: number | undefined, wanted = 200) =>

@@ -12,8 +12,10 @@ import { code } from '../swarm/keepers.ts'
 import { range } from '../swarm/stub-node.ts'
 import { browser, percent, UdpClient } from '../tracker/client.ts'
 
+/** A tracker object that chooses peers for each client, by the expression `answer`. */
 const choosing = (answer: string, perClient = 'true') =>
   `export default { perClient: ${perClient}, onGet: ({ payload: { client, peers } }) => ${answer} }`
+/** The usual swarm object (`code`), which keeps its peers itself, but run for each client. */
 const PER_CLIENT = code.replace('news: null,', 'news: null, perClient: true,')
 
 test('a gateway', async (t) => {
@@ -77,6 +79,7 @@ test('a gateway', async (t) => {
         range(60).map((at) => announce(hash, at > 6 ? `198.18.0.${at}` : '203.0.113.1', at))
       )
       for (const [perClient, seen] of [
+        // Six of the 60 peers share an address, and only four of those are shown.
         ['true, sample: 5', 58],
         ['{ sample: 5 }', 5]
       ] as const) {

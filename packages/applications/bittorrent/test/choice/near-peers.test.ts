@@ -13,6 +13,7 @@ const peersAt = (length: number, rttMs?: number, seed = false): SwarmPeer[] =>
     seed,
     ...(rttMs && { rttMs })
   }))
+/** Three groups of 32 peers, whose round trips to the gateway are 5, 90 and 180 ms. */
 const SWARM = [5, 90, 180].flatMap((ms) => peersAt(32, ms))
 
 test('a client gets its neighbours, and a ninth of others, however many it wants', () => {

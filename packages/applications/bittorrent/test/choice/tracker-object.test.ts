@@ -115,6 +115,8 @@ test('gateways with a tracker object', async (t) => {
   await t.test(
     'the object learns who asks and how far away, and has a state for each swarm',
     async () => {
+      // The object answers with four ports, which encode its runs, the protocol, whether the client
+      // was timed (21), and how many peers it wants.
       const told = `[++this.runs, 10 + ['dht', 'udp', 'http'].indexOf(client.protocol), client.rttMs >= 0 ? 21 : 20, Math.min(client.wanted, 50)]`
       await admin.deploy(
         choosing(`return ${told}.map((port) => ({ ip: client.ip, port }))`).replace(

@@ -13,6 +13,7 @@ function keyPair(): { k: Uint8Array; key: KeyObject } {
   return { k: publicKey.export({ format: 'der', type: 'spki' }).subarray(-32), key: privateKey }
 }
 
+/** A mutable item with this sequence number, signed as BEP 44 prescribes. */
 function signed(
   { k, key }: ReturnType<typeof keyPair>,
   seq: number | bigint,

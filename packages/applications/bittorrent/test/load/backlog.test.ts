@@ -25,6 +25,11 @@ import {
 } from '../swarm/stub-node.ts'
 import { coreOver } from '../tracker/recorded.ts'
 
+/**
+ * A queue that runs one job at a time. `add` queues a job, and `endAfter` lets time pass and ends
+ * the running one. `served` and `refused` list how long each job has waited, and `waits` is what
+ * the queue tells the node's load meter.
+ */
 function loaded(t: TestContext) {
   t.mock.timers.enable({ apis: ['setInterval', 'Date'] })
   const queues = new Set<() => number>()
@@ -175,6 +180,8 @@ test('a client of the DHT waits less than five seconds for an object', async (t)
 })
 
 test('dropped packets are those of the listener’s own sockets', () => {
+  // A line of Linux's table of UDP sockets. Addresses are in hex: 0100007F:1AE1 is 127.0.0.1:6881.
+  // Each socket's drops are another power of two, so that a sum shows which were counted.
   const line = (local: string, drops: number) =>
     ` 7: ${local} 00000000:0000 07 00000000:00000000 00:00000000 00000000 0 0 99 2 0000000000000000 ${drops} \n`
   const dual =

@@ -13,6 +13,7 @@ import { loneNode, proxiedGateway } from '../proxied.ts'
 import { CLIENT, range, WANT } from '../swarm/stub-node.ts'
 import { MemoryNetwork } from '../table/memory-network.ts'
 
+/** A tracker object that admits so many peers to a swarm, and asks them back in an hour. */
 const atATime = (
   most: number
 ) => `export default { perClient: true, onGet: ({ payload: { peers } }) =>

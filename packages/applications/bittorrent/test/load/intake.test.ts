@@ -69,6 +69,7 @@ test('a flooded gateway', async (t) => {
     const { mock } = t.mock.method(Socket.prototype, 'setRecvBufferSize')
     const bytes = () => mock.calls.at(-1)?.arguments[0]
     flood()
+    // Room for a thousand packets, which take 416 bytes each in the kernel.
     await until(() => bytes() === 416_000, 'a short queue')
     waitMs = 0
     await until(() => bytes() === 1 << 22, 'the usual queue')
@@ -105,6 +106,7 @@ test('a flooded gateway', async (t) => {
   })
 })
 
+/** An `Intake` whose kernel queue, load meter and clock are all played by `state`. */
 function intakeAt(waitMs: number) {
   const state = {
     waitMs,

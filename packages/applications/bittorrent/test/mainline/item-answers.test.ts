@@ -10,6 +10,7 @@ import { HASH, Wired } from './wired.ts'
 const { privateKey, publicKey } = generateKeyPairSync('ed25519')
 const k = publicKey.export({ format: 'der', type: 'spki' }).subarray(-32)
 
+/** The arguments of a put of a signed item. */
 function mutable(seq: number, v: Encodable, salt = '') {
   const salted = salt === '' ? '' : `4:salt${salt.length}:${salt}`
   const sig = sign(
@@ -54,6 +55,7 @@ test('a mutable item comes with its key, sequence number and signature, or only 
 test('each invalid put gets its own error code: 203, 205, 206, 207, 301 or 302', async () => {
   const { put, wired } = await setUp()
   const code = async (args: Readonly<Record<string, Encodable>>) => (await put(args)).e?.[0]
+  // With its prefix "996:", this value has 1,000 bytes, the most that BEP 44 allows.
   assert.equal(await code({ v: 'x'.repeat(996) }), undefined)
   assert.equal(await code({ v: 'x'.repeat(997) }), 205)
   assert.equal(await code({ ...mutable(1, 'a'), v: 'b' }), 206)

@@ -178,6 +178,7 @@ test('a read-only client gets a shortened answer at once', async () => {
   const packet = query('find_node', { target: HASH, want: ['n4', 'n6'] }, { ro: 1, v: 'LT01' })
   const [answer] = await wired.receive(packet, '8.8.8.8')
   assert.ok(answer!.bytes <= packet.length)
+  // Two of the eight nodes fit, with 26 bytes each.
   assert.equal(answer!.message.r.nodes.length, 52)
 })
 
@@ -246,6 +247,7 @@ test('sample_infohashes gets the number of known swarms and a random sample, whi
     await wired.swarms.announce(Buffer.alloc(20, at), { ip: '127.0.0.1', port: 1 }, {})
   const ask = async () => (await wired.ask('sample_infohashes', { target: HASH })).r
   const first = await ask()
+  // Twenty info-hashes of 20 bytes.
   assert.equal(first.samples.length, 400)
   assert.deepEqual([first.interval, first.num], [60, 30])
   assert.ok(first.nodes)

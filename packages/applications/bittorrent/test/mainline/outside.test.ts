@@ -40,5 +40,6 @@ test('a swarm is looked up for two clients, a limited number of times, and only 
     for (const end = now + 60_000; now < end; now += 1_000) followUps.run(now)
     return lookups
   }
+  // The lookups begin with the second client. Mainline lists the ports 2 and 3, and 3 is no client.
   assert.deepEqual([[1, 1, 2].map(ask), found], [[0, 0, FOLLOW_UPS.tries], [2]])
 })

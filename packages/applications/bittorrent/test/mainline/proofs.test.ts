@@ -10,6 +10,10 @@ import {
 } from '../../src/mainline/limits.ts'
 import { Proofs } from '../../src/mainline/proofs.ts'
 
+/**
+ * `deliver` hands over an answer of `length` bytes to a query of 100. Shortened, it has 90. `sent`
+ * lists each packet's address and length, and `challenged` the addresses that were pinged.
+ */
 function setUp() {
   const sent: string[] = []
   const challenged: string[] = []

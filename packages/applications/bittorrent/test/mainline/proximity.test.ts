@@ -58,6 +58,7 @@ async function withSwarm(): Promise<Wired> {
   return wired
 }
 
+/** How many of the peers have `place` as the third number of their address. */
 const countIn = (place: number, peers: readonly { readonly ip: string }[]) =>
   peers.filter((peer) => placeOf(peer) === place).length
 
@@ -127,6 +128,10 @@ const peerAt = (ip: string, port = 6_881, seed = false): SwarmPeer => ({ ip, por
 const CLIENT = clientAt('10.9.0.1', 5)
 const FAR = Array.from({ length: 100 }, (_, at) => peerAt(`10.0.1.${at}`))
 
+/**
+ * `add` notes a peer with its measured round trip. `choose` gives the peers that a client is
+ * offered, if the store has the peers `stored`.
+ */
 function gateway() {
   const time = { now: 0 }
   const proximity = new Proximity({ now: () => time.now, secret: () => 'secret' })

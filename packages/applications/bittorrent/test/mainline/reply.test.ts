@@ -75,6 +75,7 @@ test('the largest answer, which has an item, fits the 1,280 bytes that every pat
     seq: -(2n ** 63n)
   }
   const { length } = encodeInFull(bytes(TRANSACTION_BYTES), reply, bytes(18), 6)
+  // The headers of IPv6 and UDP take 40 and 8 bytes.
   assert.ok(40 + 8 + length <= 1_280, `${length} bytes`)
 })
 

@@ -19,6 +19,7 @@ import { HASH, query, SELF, Wired } from './wired.ts'
 
 const drawn = (name: string) => hash('sha1', name, 'buffer')
 const at = (ip: string, id: Buffer): Contact => ({ id, ip, port: 6_881 })
+/** A node whose id belongs to its address. That of a `random` node does not. */
 const secure = (number: number) =>
   at(`198.18.0.${number}`, makeNodeId(`198.18.0.${number}`, drawn(`${number}`)))
 const random = (number: number) => at(`198.19.0.${number}`, drawn(`random ${number}`))
@@ -34,6 +35,7 @@ async function meet(wired: Wired, { id, ip, port }: Contact): Promise<void> {
       await wired.receive(encode({ r: { id }, t: message.t, y: 'r' }), ip, port)
 }
 
+/** The addresses of the nodes that are named to a client at `to` that looks for HASH. */
 async function named(wired: Wired, to: string, more = {}): Promise<string[]> {
   const [answer] = await wired.receive(query('find_node', { target: HASH }, more), to)
   const nodes: Buffer = answer!.message.r.nodes

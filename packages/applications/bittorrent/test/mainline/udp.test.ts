@@ -88,6 +88,7 @@ test(
     }
     const own = await sixth!.ask('get_peers', { info_hash: HASH, want: ['n4', 'n6'] })
     assert.deepEqual(own.r.values, [compactOf({ ip: '::1', port: 6_000 })])
+    // One node of each version: an id of 20 bytes, and an address with its port in 6 or 18.
     assert.deepEqual([own.r.nodes.length, own.r.nodes6.length], [26, 38])
     assert.equal(own.ip.length, 18)
     const found = await four!.ask('find_node', { target: HASH })

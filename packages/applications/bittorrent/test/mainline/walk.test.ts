@@ -1,4 +1,4 @@
-// The crawler's queries, to a node on loopback that loses one, restarts, and then refuses.
+// Tests the crawler's queries to Mainline nodes: retries, which addresses it visits, and its pace.
 import assert from 'node:assert/strict'
 import { Socket } from 'node:dgram'
 import test from 'node:test'
@@ -87,6 +87,7 @@ test('a brief visit sends its three queries within about two seconds', async (t)
 
 test('a node gets fewer than 50 queries in ten seconds, however often it is visited', () => {
   const reserve = createPacer()
+  // How many queries the node gets in the ten seconds from `began`, if each is sent when it may be.
   const queriesFrom = (began: number) => {
     let [now, queries] = [began, 0]
     for (; now <= began + 10_000; queries++) now += Math.max(0, reserve('node', now))

@@ -35,6 +35,10 @@ after(async () => {
   await node.stop()
 })
 
+/**
+ * A new key, and its URL at the relay, which has it in z-base-32. `signed` makes the body of a put:
+ * a signature of 64 bytes, a timestamp of 8, and a DNS packet.
+ */
 function publisher() {
   const { privateKey, publicKey } = generateKeyPairSync('ed25519')
   const k = publicKey.export({ format: 'der', type: 'spki' }).subarray(-32)
@@ -100,6 +104,7 @@ test('what is forged, malformed or too large is refused, and an item that is no 
   assert.equal(await put(Buffer.alloc(71)), 400)
   assert.equal(await put(signed(2n ** 63n)), 400)
   assert.equal(await put(signed(1n), { 'if-match': 'yesterday' }), 400)
+  // One byte more than the 72 of the head and the 1,000 that a packet may have.
   assert.equal(await put(Buffer.alloc(1_073)), 413)
   assert.equal((await fetch(url.slice(0, -1))).status, 400)
   assert.equal((await fetch(url, { method: 'DELETE' })).status, 405)

@@ -75,6 +75,7 @@ test('an announcement that never reaches its object is offered elsewhere, also i
   for (let port = 1; port <= 100; port++)
     await here.swarms.announce(HASH, { ip: '203.0.113.1', port }, {})
   await here.ledger.stop()
+  // The two peers from above, and four of the hundred that share an address.
   assert.deepEqual([await countThere(), here.puts], [2 + 4, []])
 })
 
@@ -131,6 +132,8 @@ test('unknown and unchanged swarms cost no get, but what a program has put is fo
   let [now, unknown] = [0, 0]
   const keeper = new SwarmKeeper(node, { code, steady: () => now, checksumOf: checksumsOf(node) })
   const program = new SwarmKeeper(node, { code })
+  // Lets the cache go stale and uses up the budget of gets. Then it returns how many peers a client
+  // is offered, and how many gets that has cost.
   const peersAndGets = async () => {
     now += VIEW_STALE_MS + 1
     for (let at = 0; at < CALM_RATE.size; at++) await keeper.peers(hash(unknown++), REQUESTER, WANT)

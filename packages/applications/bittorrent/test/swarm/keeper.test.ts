@@ -15,7 +15,10 @@ const hash = (at: number) => {
   return infoHash
 }
 
-/** A node with one answer for all puts, and one for all gets. */
+/**
+ * A keeper in front of a stub node, whose puts and gets are answered by `answer`, and are recorded.
+ * A peer's record in a put has 16 bytes, and `unit` is the time in the first record.
+ */
 function node(
   answer: { put?: () => Promise<unknown>; get?: (key: string) => Value | undefined } = {},
   options: Partial<KeeperOptions> = {}
@@ -51,6 +54,7 @@ function node(
   return { keeper, puts, gets, time, completed }
 }
 
+/** A swarm object's answer with so many leechers, each at port 6881 (26 × 256 + 225). */
 const said = (leechers: number, branches = 0): Value => ({
   seeds: new Uint8Array(),
   leechers: Uint8Array.from(
@@ -116,6 +120,7 @@ test('keeper: ages go by the monotonic clock, and records by the wall clock', as
   await keeper.announce(hash(1), peer(0), {})
   await keeper.announce(hash(1), peer(1), {})
   assert.deepEqual([gets.length, puts.length], [1, 2])
+  // A record has its time in units of four seconds, in 16 bits.
   assert.equal(puts[1]!.unit, Math.floor(time.wall / 4_000 - 1) % 65_536)
 })
 

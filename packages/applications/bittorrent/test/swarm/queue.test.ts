@@ -24,6 +24,10 @@ import {
 const DHT = { isPublic: true }
 const TURN_MS = CALM_RATE.everyMs
 
+/**
+ * A keeper in front of a stub node. A client waits for the put of `announce`, and nobody for that
+ * of `defer`. `after` lets time pass.
+ */
 function queue(t: TestContext, options: Partial<KeeperOptions> = {}) {
   t.mock.timers.enable({ apis: ['setTimeout'] })
   const stub = stubbedKeeper(options)
@@ -214,6 +218,7 @@ function writeBehind(t: TestContext, deferred: number[], seed = false) {
   const onFailure = t.mock.fn()
   const parts = { keeper: stub.keeper, table, now: () => stub.now, onFailure }
   const swarms = new WriteBehind(parts as unknown as WriteBehindParts)
+  // The time that passes here makes the keeper read the object again.
   const offered = async (max: number) => {
     stub.now += 10_000
     return swarms.peers(hash(1), CLIENT, { ...WANT, max })

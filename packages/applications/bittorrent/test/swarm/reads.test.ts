@@ -27,6 +27,7 @@ import {
   WANT
 } from './stub-node.ts'
 
+/** The operator's own object, which keeps its peers, and does not run for each client. */
 const KEEPING = { declared: { perClient: false, probe: true } }
 
 test('an object with perClient is asked for each client, and so is one branch of each level', async () => {
@@ -186,11 +187,13 @@ test('gets in flight are limited, and the addresses that wait take turns', async
     waiting.shift()!()
     await idle()
   }
+  // The swarms 1 to 3 of one address alternate with 4 and 5 of the other.
   assert.equal(stub.gets.map(({ key }) => key.at(-1)).join(''), '14253')
   await Promise.all(asked)
 })
 
 test('a busy gateway skips the get of a swarm only if that is small, whole and unchanged', async () => {
+  // The gets that a stale swarm costs, if its object has answered `found` before.
   const getsOf = async (found: Value, checksum: number | undefined, isBusy = true) => {
     const stub = stubbedKeeper({ checksumOf: () => checksum })
     stub.onGet = ({ key }) => (key.endsWith('01') ? found : undefined)
@@ -241,6 +244,8 @@ test('shortcuts: a copy counts only at a node that gets all writes, and its abse
 })
 
 test('an object with other code gets the deployed code, and continues with its own if that fails', async () => {
+  // Lists what one request causes: each attempt (`pinned` to the new code, or for `any` code), a
+  // deploy, a report, and an error's code. The pinned attempt fails with `code`, unless that is ''.
   const requests = async (
     request: 'get' | 'put',
     options: object,

@@ -1,4 +1,5 @@
-// The tracker object in a simulated network, and the keeper in front of it.
+// Tests the built-in object that stores a swarm, in a simulated network, and the keeper through
+// which each gateway uses it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork } from '@halley/testing'
@@ -147,6 +148,7 @@ test('swarm object: offers the nearest peers, seeds first if wanted, and some ra
     const offered = await keeper.peers(HASH, REQUESTER, { max: 20, family: 4, seedsFirst: true })
     assert.equal(offered.length, 20)
     assert.ok(offered.every(({ seed }) => seed))
+    // Three quarters of an answer are the nearest peers, and the others are random.
     assert.deepEqual(new Set(offered.slice(0, 15).map(gatewayOf)), new Set([at]))
     for (const draw of [0, 0.5, 0.999]) {
       const random = t.mock.method(Math, 'random', () => draw)

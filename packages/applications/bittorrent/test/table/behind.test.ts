@@ -25,6 +25,7 @@ test('records that are appended during a flush are written by the next one, and 
     }
   } as unknown as LogNode
   const log = new LogWriter(node, 'run')
+  // Returns the records that a reader finds, whether it has found all, and whether more wait.
   const flushed = async () => {
     await log.flush()
     let records = 0
@@ -110,6 +111,7 @@ test('a peer’s time is the one measured here, or else that by way of its gatew
   const peers = table.peers(hash(1), CLIENT, WANT).sort((a, b) => a.port - b.port)
   assert.deepEqual(
     peers.map(({ rttMs }) => rttMs),
+    // Peer 3 is 5 ms from the other gateway, which is 100 ms away. Nobody has timed peer 4.
     [3, 7, 105, undefined]
   )
   network.now += ACTIVE_MS
@@ -124,6 +126,8 @@ test('spares take turns, whether or not all of them fit into an answer', async (
     range(10).map((port) => table.announce(hash(1), atPort(port), { seed: port > 5 }))
   )
   const ask = (max: number) => table.peers(hash(1), CLIENT, { max, family: 4, seedsFirst: false })
+  // All ten peers share an address, so most are spares (../../src/address-limit.ts). This counts
+  // the different peers at one place of four answers.
   const seenAt = (max: number, at: number) => new Set(range(4).map(() => ask(max)[at]!.port)).size
   assert.deepEqual([seenAt(50, 2), seenAt(50, 6), seenAt(3, 2)], [4, 4, 4])
 })

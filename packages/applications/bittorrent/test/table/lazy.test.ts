@@ -16,6 +16,7 @@ async function busyGateway(t: TestContext) {
   for (const port of range(WRITE_RATE.size)) await here.table.announce(hash(0), atPort(port), {})
   assert.equal((await there.table.scrapeAll([hash(0)]))[0]?.leechers, WRITE_RATE.size)
   await here.table.announce(hash(1), atPort(1), {})
+  // The peers of swarm 1 that the other gateway finds, which are those that were logged.
   const loggedPeers = async () => {
     const [counts] = await there.table.scrapeAll([hash(1)])
     return counts!.seeds + counts!.leechers

@@ -26,10 +26,12 @@ const DAY_MS = 86_400_000
 const peer = (at: number) => ({ ip: `10.${at >> 16}.${(at >> 8) & 255}.${at & 255}`, port: 6881 })
 const times = <T>(length: number, make: (at: number) => T) =>
   Promise.all(Array.from({ length }, (_, at) => make(at)))
+/** The seeds, leechers and completed downloads of the swarm, as a gateway counts them. */
 const countsAt = async ({ table }: { table: SwarmTable }) =>
   Object.values((await table.scrapeAll([HASH]))[0]!)
 const logsIn = ({ values }: MemoryNetwork) =>
   [...values.keys()].filter((key) => /log\/\w+$/.test(key))
+/** A client reports its total of uploaded bytes, and twice as many downloaded ones. */
 const report = (
   { traffic }: { traffic: Traffic },
   uploaded: number,
@@ -323,7 +325,8 @@ test('traffic: a client is credited once, whichever of its addresses lags, and w
   const network = new MemoryNetwork(t)
   const [a, b] = [network.gateway('a'), network.gateway('b')]
   const events = { s: 'started', e: 'stopped', ':': undefined } as const
-  // Each report is its address, its event, its total, and a + if it has the second key.
+  // A report is the client's address (a digit), its event (see `events`), its total, and a + if it
+  // uses the second key. The two numbers are the bytes that each key is then credited with.
   for (const [id, [reports, ...bytes]] of (
     [
       ['4s0 6s0 4:300 4s0 6:300 6s0 4:50 6:50', 350, 0],

@@ -24,6 +24,7 @@ function answerOf(tracker: UdpTracker, packet: Buffer, now: number): Promise<Buf
   return new Promise((send) => tracker.receive(packet, { ...FROM, send }, now))
 }
 
+/** An announcement by UDP (BEP 15). The events 1 to 3 are completed, started and stopped. */
 function announcement(id: Uint8Array, { event = 0, max = -1, port = 7001 } = {}): Buffer {
   const packet = Buffer.alloc(98)
   packet.set(id)
@@ -183,6 +184,7 @@ test('lists: a line is an info-hash with a comment, or a magnet link; any other 
 
 test('udp tracker: no bytes make it fail, and no answer without a connection id is longer than its request', () => {
   const tracker = new UdpTracker(coreOver(recorded().swarms), new ConnectionIds(() => ['secret']))
+  // The constant with which a request for a connection id begins (BEP 15).
   const protocol = Buffer.from('0000041727101980', 'hex')
   for (let round = 0; round < 20_000; round++) {
     const packet = randomBytes(round % 130)
@@ -254,6 +256,8 @@ test('udp tracker: the announcements of a round are answered each by itself, wit
         if (port === 7002) packet[16] = 0
         const answer = await answerOf(tracker, packet, 0)
         assert.equal(answer.readUInt32BE(4), port)
+        // An answer has its action at byte 0 (1 is an announcement), the interval at 8, and the
+        // seeds at 16. An error has its text from byte 8.
         return answer.readUInt32BE() === 1
           ? `${answer.readUInt32BE(16)} seeds, ${answer.readUInt32BE(8)} s`
           : answer.toString('latin1', 8)

@@ -8,6 +8,7 @@ import { ProxyWarnings } from '../../src/tracker/proxy-warnings.ts'
 
 const LISTED = ['127.0.0.1', '10.0.0.0/8', 'fd00::/8', '198.51.100.7']
 
+/** A request from this address. A text for `headers` is the value of X-Forwarded-For. */
 function from(remoteAddress: string, headers: IncomingHttpHeaders | string) {
   return {
     socket: { remoteAddress },

@@ -18,7 +18,7 @@ import { MemorySwarms } from '../mainline/memory.ts'
 import { atPort, hash, range } from '../swarm/stub-node.ts'
 import { coreOver, recorded } from './recorded.ts'
 
-/** A private address could exceed its rate. */
+/** Its address is public, because a private one may exceed its rate. */
 const CLIENT = { ip: '192.0.2.99', port: 1 }
 
 function watched() {
@@ -215,6 +215,7 @@ function probed(t: TestContext) {
 test('a client’s time is the shortest of up to three, and is kept for a while', async (t) => {
   const world = probed(t)
   const times = new ClientTimes(() => world.now)
+  // Returns the round trip of the client at `port`, and how many probes that has taken.
   const timeOf = async (
     port: number,
     sampleMs: number | undefined,

@@ -21,6 +21,11 @@ import { recorded } from './recorded.ts'
 const code = await readFile(new URL('../../src/swarm/swarm.aso.js', import.meta.url), 'utf8')
 const HASH = Buffer.from('00ff2526201234567890abcdef0011223344556a', 'hex')
 
+/**
+ * Starts the trackers, and returns their address. They store their swarms in objects of `network`,
+ * or else in `swarms`, or else in a table. In the UDP protocol (BEP 15), the actions 1 to 3 are
+ * announce, scrape and error, and the events 1 to 3 are completed, started and stopped.
+ */
 async function tracked(
   t: TestContext,
   listen = '127.0.0.1:0',
@@ -80,6 +85,7 @@ test('trackers: both scrapes count each completed and stopped client once', asyn
   await httpGet(at, announcePath(HASH, 7001, '&left=0&event=completed'))
   await client.announce(id, HASH, 7002, { event: 3, left: 5 })
   await network.advance('2s')
+  // For each info-hash, the answer has the seeds, the completed downloads and the leechers.
   const { action, rest } = await client.ask(id, 2, Buffer.concat([HASH, Buffer.alloc(20, 9)]))
   assert.equal(action, 2)
   assert.deepEqual(

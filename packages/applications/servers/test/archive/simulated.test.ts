@@ -48,6 +48,7 @@ test('pieces for which there is no room get another key, and are read and delete
   const archive = new Archive({
     get: node!.get,
     delete: node!.delete,
+    // The first three attempts to store a piece under a key that ends with /1 or /3 fail.
     set: async (key: string, value: unknown, options?: SetOptions) => {
       if (/\/[13]$/.test(key) && keys.push(key) <= 3)
         throw new HalleyError('STORAGE_EXCEEDED', 'full')

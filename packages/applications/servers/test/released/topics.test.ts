@@ -7,6 +7,7 @@ import { read, topicsOf } from '../topics/readers.ts'
 test('the messages that earlier versions have stored or scheduled are there once, with their ids', async (t) => {
   await using network = await createTestNetwork({ nodes: 3 })
   const node = network.nodes[0]!
+  // An id of those releases: the time in base 36, and eight random characters.
   const idOf = (ago: number, drawn: string) =>
     (network.time - ago).toString(36).padStart(8, '0') + drawn.repeat(8)
   const entries = [...'abcd'].map((text, at) => ({

@@ -1,5 +1,5 @@
-// Tests the frames of a link against somebody who alters and replays them, and links through a
-// relay.
+// Tests links, the encrypted UDP paths between two machines: frames that are altered or replayed,
+// links through a relay, and datagrams that take several frames.
 import assert from 'node:assert/strict'
 import { createCipheriv, randomBytes } from 'node:crypto'
 import { test } from 'node:test'
@@ -121,6 +121,8 @@ test('no frame has more than 1,232 bytes, and a long datagram arrives whole or n
     other.send(body.subarray(0, 12), body.subarray(12))
     return sent.splice(0)
   }
+  // A datagram's size, and the frames that it takes. One frame holds 1,197 bytes, or a part of
+  // 1,195.
   for (const [bytes, count] of [
     [1_197, 1],
     [1_198, 2],
@@ -138,6 +140,8 @@ test('no frame has more than 1,232 bytes, and a long datagram arrives whole or n
 
 test('parts beyond the limits are dropped', () => {
   const { got, give } = endOfLink()
+  // A frame of this kind has its index, the number of parts, and its bytes. Only the last one here
+  // is valid. The others are empty, beyond the count, too long, or of too many parts.
   const PART = 4
   give(PART)
   give(PART, 1, 1, 7)

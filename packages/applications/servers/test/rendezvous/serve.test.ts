@@ -11,10 +11,12 @@ import { freePort, Programs } from '../../../../../test/support/program.ts'
 import { serveAlone, startServed } from '../../../../../test/support/served.ts'
 import { until } from '../../../../../test/support/wait.ts'
 
+/** A header value that is not ASCII: UTF-8, with one character for each byte. */
 const BYTES = Buffer.from('日本').toString('latin1')
 
 const as = (user: string) => ({ authorization: `Basic ${btoa(user)}` })
 
+/** Makes a function that sends a request, and returns the status and the text: `200 added`. */
 const asker =
   (url: string) =>
   async (method: string, path: string, body?: string, headers = {}) => {

@@ -57,6 +57,7 @@ test('datagrams that find no room on their way are dropped, which is logged once
   const logged = t.mock.method(console, 'error', () => {})
   const get = t.mock.fn(network.nodes[0]!.get)
   const triggers = new Triggers({ ...network.nodes[0]!, get } as (typeof network.nodes)[0])
+  // Returns the gets and the log lines so far. At most 64 datagrams are in flight at a time.
   const cast = (count: number) => {
     for (let sent = 0; sent < count; sent++) triggers.cast('game', packet('move'))
     return [get.mock.callCount(), logged.mock.callCount()]
@@ -70,6 +71,7 @@ test('datagrams that find no room on their way are dropped, which is logged once
 
 test('a webhook is not refused while a node that knows no listener runs the name', async () => {
   const inbox = { name: async () => 'reply/a', waiting: new Map() }
+  // How many listeners each attempt finds. The first webhook gets one attempt, and the others more.
   const listeners = [0, 1, 0, 0, 1]
   const send = async (_name: string, { id }: Packet) => {
     const count = listeners.shift()!

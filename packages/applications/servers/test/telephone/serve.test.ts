@@ -119,6 +119,7 @@ class Phone {
 
 const md5 = (text: string) => createHash('md5').update(text).digest('hex')
 
+/** The answer to a challenge of digest authentication. `nc` counts the uses of its nonce. */
 function proofOf(
   challenge: string,
   method: string,
@@ -372,7 +373,7 @@ test('with a list of users, only these register and call, with the passwords of 
 
 /**
  * The caller hangs up, and so does the callee: both follow the route that the proxies have
- * recorded.
+ * recorded. Returns the transport of each hop of that route.
  */
 async function hangUp(caller: Phone, callee: Phone, invite: Message, answered: Message) {
   const routes = answered.all('Record-Route').toReversed()

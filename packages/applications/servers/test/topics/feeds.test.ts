@@ -7,6 +7,10 @@ import { Feeds } from '../../src/topics/feeds.ts'
 
 const recent = (id: string) => [{ id, text: '' }]
 
+/**
+ * Each new reader begins a watch for its first result. Watches are numbered in that order: `emit`
+ * lets one report something, and `running` lists those that were not aborted.
+ */
 function setUp() {
   const watches: { signal: AbortSignal; events: EventEmitter }[] = []
   const feeds = new Feeds(async function* (_, signal) {

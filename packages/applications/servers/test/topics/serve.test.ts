@@ -35,6 +35,7 @@ async function linesOf(t: TestContext, url: string, headers = {}): Promise<() =>
   return async () => (await lines.next()).value ?? ''
 }
 
+/** The texts of the messages that a poll returns. */
 async function poll(url: string): Promise<unknown[]> {
   const text = await (await fetch(url)).text()
   const lines = text.split('\n').filter((line) => line !== '')

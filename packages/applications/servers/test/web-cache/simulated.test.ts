@@ -8,12 +8,14 @@ import { Pages } from '../../src/web-cache/pages.ts'
 import { Policy } from '../../src/web-cache/policy.ts'
 import { LEAST_BYTES, Shelves } from '../../src/web-cache/shelves.ts'
 
+/** A cacheable page that repeats `text`, in the variant for a request with these header fields. */
 function copyOf(text: string, { bytes = 200_000, request = [] as string[] } = {}): Copy {
   const fields = ['Cache-Control', 'max-age=3600', 'Vary', 'Accept-Language']
   const policy = new Policy({ status: 200, fields, askedAt: Date.now(), answeredAt: Date.now() })
   return new Copy(policy, Buffer.alloc(bytes, text), policy.variantOf(request), 0)
 }
 
+/** The pages of one site, as the proxy at each node has them. */
 async function proxiesOf(t: TestContext, network: TestNetwork): Promise<Pages[]> {
   const stopping = new AbortController()
   t.after(() => stopping.abort())
