@@ -13,6 +13,7 @@ import { readAttacks } from './attacks/catalogue.ts'
 import { comparableReply, request } from './machines.ts'
 import { comparable, event, GREETING, object } from './support.ts'
 
+/** This sandbox makes attempts and has a worker. The next one has only a worker. */
 const both = await createSandbox({ workers: 1, attempts: true })
 const worker = await createSandbox({ workers: 1 })
 const module = await meteredInterpreter()

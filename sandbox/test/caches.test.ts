@@ -23,6 +23,7 @@ const deployedLimits = {
 const sandbox = await createSandbox({ workers: 2, deployedLimits })
 after(() => sandbox.close())
 
+/** An object that keeps a list in its state and in its cache. A get's payload says what it does. */
 const CODE = `export default {
   items: [],
   async onGet({ payload: [how, item] }) {
@@ -174,7 +175,10 @@ test('a job that its worker hands back keeps its heap', async () => {
   )
 })
 
-/** Caches in front of a queue. Each event that begins without a heap makes one of 100 bytes. */
+/**
+ * `Caches` of `max` bytes, in front of a queue that stands for the workers. Each event that begins
+ * without a heap makes one of 100 bytes.
+ */
 function queuedCaches(max: number) {
   const caches = new Caches(max)
   const stamps = new Map<string, number>()

@@ -1,4 +1,5 @@
-// Tests suspended handlers: their host calls, resumption, cost and cleanup.
+// Tests handlers that wait for host calls such as `comet.get`. The parts of one such run are a
+// "chain". The tests cover its calls, its resumption, its cost and its cleanup.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import * as fc from 'fast-check'
@@ -28,6 +29,7 @@ before(async () => {
   module = await meteredInterpreter()
 })
 
+/** Runs `body` as an async `onGet`. The next three functions check the kind of an outcome. */
 function begin(body: string, more: Partial<Invocation> = {}): Promise<Outcome> {
   return sandbox.invoke({
     code: object('async onGet (caller)', body),
@@ -54,6 +56,7 @@ async function fails(outcome: Outcome | Promise<Outcome>): Promise<string> {
   return found.error.code
 }
 
+/** The result of the host call with this id. A handler's calls are numbered from 1. */
 const value = (id: number, value: Value): CallResult => ({ id, ok: true, value })
 
 test('a handler waits for a get and continues with what it brought', async () => {
@@ -155,6 +158,7 @@ test('a chain may wait many times', async () => {
     assert.deepEqual(actions, [{ id, type: 'get', key: `k${id - 1}` }])
     outcome = await sandbox.resume(chain, [value(id, id)])
   }
+  // The sum of 1 to 60.
   assert.equal(await replies(outcome), 1830)
 })
 
@@ -431,6 +435,7 @@ test('time, chance and what is left continue over all parts', async () => {
   // Something else runs in between.
   await begin('Math.random()', { event: event('get', { time: 5, seed: 'other' }) })
   const paused = (await replies(sandbox.resume(chain, [value(1, 1)]))) as number[]
+  // Leaves out the two results of `comet.remaining()`, which a host call changes.
   const without = (list: number[]) => list.filter((_, index) => index !== 2 && index !== 5)
   assert.deepEqual(without(paused), without(straight))
   assert.equal(paused[0], TIME)
@@ -515,7 +520,10 @@ test('a handler that breaks what it can reach still only fails itself', async ()
   )
 })
 
-// Machines of this thread, to look at what is kept and to compare everything.
+/**
+ * This handler waits `n` times, for two calls each. The tests below run it on machines in this
+ * thread, so that they can see what is kept.
+ */
 const WAITS = object(
   'async onGet ({ n })',
   'local.seen = []; for (let i = 0; i < n; i++) { const [a, b] = await Promise.all([comet.get("a" + i), comet.lookup("b" + i)]); local.seen.push(a, b, Math.random()); this.list.push({ a }) } return comet.remaining()'
@@ -525,6 +533,7 @@ function start(machine: Machine, chain: number, n: number, code = WAITS): Machin
   return machine.run({ ...request(code, { state: { list: [1] }, first: { n } }), chain })
 }
 
+/** Resumes a chain with results for the calls that have these ids. */
 function goOn(machine: Machine, chain: number, ...ids: number[]): MachineReply {
   const base = request(WAITS)
   const frame = encodeResults(

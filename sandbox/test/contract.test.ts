@@ -27,6 +27,7 @@ test('the greeting counts its gets in local state', async () => {
   const { local } = first
   const second = await ok({ code: GREETING, event: event('get'), state: { value: 'Hi' }, local })
   assert.deepEqual(second.reply, { value: 'Hi', gets: 2 })
+  // The count for the handler of `GREETING` (support.ts).
   assert.equal(second.usage.instructions, 19)
   assert.deepEqual(second.handlers, ['onGet'])
 })

@@ -24,6 +24,7 @@ async function promised(body: string, more: Partial<SandboxEvent> = {}): Promise
   return first
 }
 
+/** What the interpreter answers as it is shipped, without metering. */
 async function shipped(body: string): Promise<unknown> {
   const answer = await runUnmetered(object('onGet (caller)', body))
   return 'answered' in answer ? answer.answered : answer
@@ -69,6 +70,7 @@ test('built-ins are the shipped ones, but for shared memory and two globals', as
   assert.ok(here.length > 1_500, `${here.length} properties`)
 })
 
+/** The names of the globals that these lines of `SHAPE` belong to. */
 function roots(lines: readonly string[]): (string | undefined)[] {
   return [...new Set(lines.map((line) => line.split(/[. <]/)[1]))]
 }

@@ -50,6 +50,8 @@ test('verify: Ed25519, with key and signature in hex, in base64url or as bytes',
 
 test('verify: a point of small order gets the verdict of RFC 8032, whatever the version of Node.js', async () => {
   const signer = zeroNonceSigner()
+  // The curve's neutral point, in base64url. `AQ` with 84 more characters is a signature whose R is
+  // that point and whose s is 0.
   const neutral = `AQ${'A'.repeat(41)}`
   const ofOrder8 = 'xxdqcD1N2E-6PAt2DRBnDyogU_osOczGTsf9d5KsA3o'
   const cases: [key: string, text: string, signature: string, isValid: boolean][] = [

@@ -1,5 +1,6 @@
-// An object whose state comes from a cached image has the same outcome and usage as one whose state
-// is decoded.
+// A machine may keep an image of the interpreter's memory with an object's state already decoded. A
+// run from that image (`hot`) must have the same outcome and usage as a run on a machine that
+// decodes the state each time (`cold`).
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
 import * as fc from 'fast-check'
@@ -20,7 +21,7 @@ before(async () => {
   cold = new Machine(module, 1e8, 0)
 })
 
-// What handlers do to a part of their state, or near it.
+// What handlers do to `t`, which is a part of their state, or near it.
 const DEEDS: Readonly<Record<string, string>> = {
   nothing: '',
   'reads all': 'JSON.stringify(this); Object.keys(t)',
@@ -287,6 +288,7 @@ test('a stored state gets an image later if writes have spoilt the earlier ones'
     machine.run({ ...request(code, { state: { n }, first: { really } }), isStored: true })
     return machine.kept.states > 0
   }
+  // How many runs that only read state `n` it takes until the machine keeps an image of it.
   const readsUntilImage = (n: number) =>
     Array.from({ length: 4 }, () => hasImageAfter(n, false)).indexOf(true) + 1
   assert.equal(readsUntilImage(0), 2)

@@ -77,6 +77,7 @@ const program = (body: string) => `${HELPERS}
 const CODE = `// halley globals: events encoding url streams blob http
 export default { onGet: ({ payload }) => [${BODIES.map((body) => `async () => { ${program(body)} }`)}][payload]() }`
 
+// The code, once for each revision of the sandbox's behaviour (../src/rules.ts).
 const UNDER_ALL_RULES = Object.values(RULES).map((rules) => withRules(CODE, rules))
 
 const AsyncFunction = (async () => {}).constructor as FunctionConstructor

@@ -11,6 +11,7 @@ process.env.TZ = 'Asia/Tokyo'
 const sandbox = await createSandbox({ workers: 0 })
 after(() => sandbox.close())
 
+// The comment with which code asks for `Intl`.
 const REQUEST = '\n// halley globals: intl\n'
 const limits = { instructions: 10_000_000, steps: 20_000_000, memoryBytes: 8_000_000 }
 

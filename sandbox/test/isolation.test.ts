@@ -71,6 +71,7 @@ function attack(code: string): void {
   }
 }
 
+/** The loaded program, or `undefined` if the code fails to load. */
 function loaded(code: string): Program | undefined {
   try {
     return loadProgram(interpreter, images, code, DEFAULT_LIMITS)

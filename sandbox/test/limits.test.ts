@@ -10,6 +10,7 @@ after(() => sandbox.close())
 
 const WORK = 'let s = ""; for (let i = 0; i < 50; i++) s += i; return [...s].sort().join("")'
 
+/** Checks that `WORK` fits a limit of exactly `used`, and fails with `code` at one less. */
 async function boundary(limit: keyof Limits, used: number, code: ErrorCode): Promise<void> {
   const at = await get(sandbox, WORK, { limits: { [limit]: used } })
   assert.ok(at.ok, `${limit} ${used}: ${at.ok ? '' : at.error.message}`)
@@ -135,6 +136,7 @@ test('a get does not spend the instructions of loading', async () => {
     local: { gets: 1 }
   })
   assert.ok(outcome.ok)
+  // The count for the handler of `GREETING` (support.ts).
   assert.equal(outcome.usage.instructions, 19)
 })
 

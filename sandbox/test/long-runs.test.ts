@@ -37,6 +37,7 @@ function call(key: string, rounds: number, how = '', address = '10.0.0.1'): Invo
   return { code: CODE, isDeployed: true, state: { runs: 0 }, event, fairness: key }
 }
 
+/** Runs to the end, answering each host call with 10. Zeroes the time, so that outcomes compare. */
 async function finish(on: Sandbox, invocation: Invocation): Promise<Outcome> {
   let outcome = await on.invoke(invocation)
   while (outcome.ok && outcome.chain !== undefined)

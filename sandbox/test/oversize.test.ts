@@ -30,6 +30,7 @@ async function errorOf(body: string) {
 
 // The caller's thread would stop decoding at twice the limit, and could not tell the exact size.
 const grid = (cell: string) => `Array(1500).fill(Array(1500).fill(${cell}))`
+// The grid's size in CBOR, given the size of a cell. The head of an array of 1,500 takes 3 bytes.
 const gridSize = (cell: number) => 3 + 1500 * (3 + 1500 * cell)
 
 test('a state is measured exactly, with each occurrence of its shared parts', async () => {

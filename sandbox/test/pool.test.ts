@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { createSandbox, type Limits } from '../src/index.ts'
 import { comparable, event, GREETING, get, withSandbox } from './support.ts'
 
-// Enough budget to outlast the backstop by far.
+// The budgets are so large that the wall-clock limit (the "backstop") ends a run long before them.
 const ENDLESS: Partial<Limits> = {
   instructions: 1_000_000_000,
   steps: 2_000_000_000,

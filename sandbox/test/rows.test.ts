@@ -12,7 +12,10 @@ const [inThread, inWorker, attempting] = await Promise.all([
 ])
 after(() => Promise.all([inThread, inWorker, attempting].map((sandbox) => sandbox.close())))
 
-/** `latest` has the rows of the last run. Ranges are prefixes. */
+/**
+ * A store of rows in a Map, in which each run starts from `initial`. `latest` has the rows of the
+ * last run. Ranges are prefixes.
+ */
 function stored(initial: Iterable<readonly [string, Value]> = []) {
   const kept = { latest: new Map(initial), runs: 0 }
   const rows = (): Rows => {
@@ -194,6 +197,7 @@ test('a loop over missing rows ends at the limit of calls, even if it catches er
   const body = `for (;;) try { comet.rows.get('none') } catch {}`
   const limits = { instructions: 200_000_000, steps: 420_000_000 }
   assert.equal(await code(inThread, body, { rows, limits }), 'ROWS_EXCEEDED')
+  // This is `ROW_LIMITS.calls` (../src/limits.ts).
   assert.equal(reads, 40_000)
 })
 

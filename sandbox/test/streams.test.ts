@@ -108,6 +108,7 @@ it('their higher limits still end an endless loop', async () => {
   ])
 })
 
+// Starts several stream operations, and notes the microtask at which each settles.
 const TICKS = `
   const seen = []
   let tick = 0

@@ -28,6 +28,7 @@ async function reply(body: string): Promise<unknown> {
   return outcome.reply
 }
 
+/** Checks that `body` gives the same result, or the same name of error, here as in Node.js. */
 async function assertAsInNode(body: string): Promise<void> {
   const observed = `try { return JSON.stringify(await (async () => { ${body} })()) } catch (error) { return JSON.stringify(error.name) }`
   const expected = await new Function(`${TOP} return (async () => { ${observed} })()`)()

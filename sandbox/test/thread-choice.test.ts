@@ -17,6 +17,7 @@ describe('a job of deployed code', async () => {
 
   const LOOP = object('onGet ({ payload })', 'for (let i = 0; i < payload; i++); this.n = 1')
 
+  /** Runs one event with `rounds` as its payload, and says which thread it was given to. */
   async function threadOf(
     code: string,
     rounds: number,
@@ -119,6 +120,7 @@ describe('the choice of the thread', () => {
     stateBytes: 10
   })
 
+  /** A `ThreadChoice` whose wall clock and CPU clock the test moves. */
   function played() {
     const clock = { ms: 0, cpuMicros: 0 }
     const choice = new ThreadChoice(

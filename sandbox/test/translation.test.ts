@@ -80,6 +80,7 @@ function stateOf(prng: Prng, depth = 0): Value {
   return Object.fromEntries(Array.from({ length }, () => [name(), drawnValue(prng, depth + 1)]))
 }
 
+/** A copy with one byte drawn anew, and now and then cut short. */
 function damaged(prng: Prng, bytes: Uint8Array): Uint8Array {
   const copy = Uint8Array.from(
     prng.chance(0.1) ? bytes.subarray(0, prng.below(bytes.length)) : bytes
@@ -133,6 +134,7 @@ describe('the translators', () => {
     assert.throws(() => new ValueReader(message).next('it'), { name: 'ValueError' })
   })
 
+  // Each is a state as CBOR, in hex.
   const unusual = {
     'a name twice': 'a2616101616102',
     'a name twice, around an object that has it too': 'a26161a1616101616102',

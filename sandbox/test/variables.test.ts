@@ -22,6 +22,8 @@ async function get(head: string, body: string, more: Partial<Invocation> = {}): 
   return outcome.ok ? outcome.reply : `${outcome.error.code}: ${outcome.error.message}`
 }
 
+// Handlers that change a variable of the module. Each row has the name that the error gives, the
+// module's code and the handler's body.
 const DISCARDED = [
   ['n', 'let n = 1', 'n++'],
   ['n', 'var n', 'n ??= {}'],
@@ -76,6 +78,7 @@ test('a change that would be discarded fails, and the error names the variable',
     }
 })
 
+// Handlers that must not be refused. Each row has the module's code and the handler's body.
 const HARMLESS = [
   [
     'const table = []; for (let n = 0; n < 9; n++) table.push({ n })',

@@ -84,6 +84,7 @@ const SERIES = {
 for (const [name, body] of Object.entries(SERIES))
   it(`${name} take linear work`, async () => {
     const [few, many] = [await run(body, 250), await run(body, 2_000)]
+    // The input is 8 times as large. Quadratic work would take 64 times the steps.
     assert.ok(many.steps < 10 * few.steps, `${few.steps} and ${many.steps} steps`)
   })
 

@@ -7,6 +7,7 @@ import { code, event, get, object, reply } from './support.ts'
 const sandbox = await createSandbox({ workers: 0 })
 after(() => sandbox.close())
 
+/** A handler's body that decodes `bytes` one at a time, in the encoding `label`. */
 const streamed = (label: string, bytes: string) =>
   `const d = new TextDecoder('${label}'); return [${bytes}].map((b) => d.decode(Uint8Array.of(b), { stream: true })).join('') + d.decode()`
 
