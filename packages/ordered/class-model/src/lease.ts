@@ -124,6 +124,8 @@ export class Lease {
   called(isOrdered: boolean, now: LeaseTime): boolean {
     this.#usedAt = now.steady
     if (!this.#isRenewing) this.#beginRenewing(now)
+    // Calls of this kind are waiting already, so this one waits behind them. Otherwise it passes if
+    // the lease holds, or if the exception for its kind applies (see the header).
     if (isOrdered ? this.#checks > 0 : this.#grace !== undefined) return true
     if (this.#isCurrent(now) || (isOrdered ? this.#mayDoWithout(now) : this.#isGraceOver))
       return false

@@ -28,7 +28,7 @@ export interface Condition {
 interface Reading {
   /** The index of the log's last entry when the reading was taken. */
   readonly index: number
-  /** The counters of storage: each one's key in the state, and the bytes that it counts. */
+  /** For each node that objects are charged to: the key of its counter, and the bytes. */
   readonly usage: readonly (readonly [key: string, bytes: number])[]
   readonly storedBytes: number
   readonly receiptBytes: number

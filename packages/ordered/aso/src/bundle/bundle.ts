@@ -124,6 +124,7 @@ async function buildFrom(sources: Sources, isVerbatim: boolean): Promise<Built> 
   let hasImpliedRules = false
   const setup = (bundler: PluginBuild) => {
     sources.bundler = bundler
+    // The text of 'halley-dht/object'. A workflow gets another `comet`, and `$&` changes nothing.
     const api = () =>
       readGuestFile('object.js').replace('globalThis.comet', isWorkflow ? WORKFLOW_COMET : '$&')
     generate(bundler, api, async () => {
@@ -217,7 +218,8 @@ const WRAPPER_NAME = /(?<=__(?:commonJS|esm)\(\{\n)( +(?:async )?)"[^"\n]*node_m
  *
  * If the module sets `__esModule`, the import is `module.exports` in Node.js, but `exports.default`
  * in bundlers. Programs are written for either. The meaning of Node.js is chosen if the module has
- * no `exports.default`, or if the program reads `.default` of the import itself.
+ * no `exports.default`, or if the program reads `.default` of the import itself. The first edit
+ * changes the condition in esbuild's helper `__toESM`, and the second passes 1 as its `isNodeMode`.
  */
 function withNodeDefaults(code: string): string {
   return code
@@ -234,6 +236,7 @@ function withNodeDefaults(code: string): string {
 function withCometId(code: string): string {
   const getter =
     "get id() { const key = this.getASOKey(); return key?.slice(key.indexOf('/') + 1) }"
+  // Finds `var comet = globalThis…;`, and wraps it if the code has `comet.id` or `{ id } = comet`.
   return code.replace(/^var (comet\d*) = (globalThis[.[].*);$/m, (line, name, comet) =>
     new RegExp(`\\b${name}\\.id\\b|\\bid\\b[^{};]*\\} = ${name}\\b`).test(code)
       ? `var ${name} = { __proto__: ${comet}, ${getter} };`
@@ -376,6 +379,7 @@ function explain({ text, location, detail }: Message, sources: Sources | undefin
 function importerOf(file: string, sources: Sources | undefined): string {
   const name = packageOf(file)
   if (name === undefined) return 'this file'
+  // A breadth-first search through the importers. The importer '' stands for the author's files.
   const chain = new Set([name])
   for (const link of chain) {
     const importers = [...(sources?.importers.get(link) ?? [])].sort()

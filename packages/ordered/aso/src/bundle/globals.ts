@@ -81,6 +81,7 @@ export function unseenMembers(program: Node): {
       used.add(lastNameIn(node.key))
     if (!COMET.test(lastNameIn(node)) || node.type === 'StringLiteral' || parent === undefined)
       return
+    // `comet.x` and `const c = comet` can be followed. Any other use passes `comet` on.
     if (!/MemberExpression$|^VariableDeclarator$/.test(parent.type)) places.push(node)
   })
   const isUnseen = (name: string) =>
@@ -115,6 +116,7 @@ export function groupsIn(program: Node): string[] {
     const isProperty =
       parent !== undefined &&
       Reflect.get(parent, 'property' in parent ? 'property' : 'key') === node
+    // A variable that the program declares itself is no global.
     if (isProperty || !declared.has(node.name)) names.add(node.name)
   })
   const all = [...names]

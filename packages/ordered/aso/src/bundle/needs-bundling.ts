@@ -42,6 +42,7 @@ function needsGlobals(node: Node): boolean {
   if (node.type !== 'CallExpression' && node.type !== 'OptionalCallExpression') return false
   const method = propertyOf(node.callee)
   if (!LOCALE_METHODS.test(method)) return false
+  // A locale method needs `Intl` only if it gets options, or a locale other than English.
   const [locale, options] = node.arguments.slice(method === 'localeCompare' ? 1 : 0)
   const isEnglish =
     locale?.type === 'StringLiteral' && ['en', 'en-US', 'default'].includes(locale.value)

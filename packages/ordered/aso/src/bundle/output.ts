@@ -31,6 +31,7 @@ export function checkOutput(
 ): void {
   if (sources.lacksMetadata && /\b(?:design:\w|Reflect\.metadata|get(?:Own)?Metadata)/.test(code))
     sources.warn(sources.lacksMetadata.message)
+  // Each of the three searches runs only if the text suggests that it may find something.
   const sends = isClass && /\bcomet\d*\.(?:send|webhook)\(/.test(code) ? awaitedSends(program) : []
   const checks = /\basync\b|\bcomet\d*\.(?:object|queries)\(/.test(code)
     ? unawaitedChecks(program)
@@ -71,6 +72,7 @@ export function checkOutput(
     if (node.type !== 'MetaProperty' || node.meta.name !== 'import') return
     const property =
       parent && 'object' in parent && parent.object === node ? propertyOf(parent) : ''
+    // '' means that `import.meta` is used as a whole, or as in `import.meta['url']`.
     if (property === '' || PLACES.includes(property)) warnAt([node], PLACELESS)
   })
 }

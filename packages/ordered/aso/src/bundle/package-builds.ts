@@ -50,6 +50,8 @@ export function choosePackageBuilds(bundler: PluginBuild): void {
     const options = { kind, resolveDir, namespace: 'file', pluginData: AS_FOR_BROWSERS }
     const forBrowsers = await bundler.resolve(specifier, options)
     const manifest = forBrowsers.namespace === 'file' ? await manifestOf(forBrowsers.path) : ''
+    // Trials are needed only if the package's manifest has a build for workers or for browsers, or
+    // if the import fails for browsers. Returning undefined leaves the import to esbuild.
     const forWorkers = forBrowsers.errors.length > 0 || /"workerd?"\s*:/.test(manifest)
     if (!forWorkers && !/"browser"\s*:/.test(manifest)) return undefined
     const id = `${kind} ${forBrowsers.path || `${resolveDir} ${specifier}`}`

@@ -122,6 +122,7 @@ function resolveBase(specifier: string, heir: string): string | undefined {
 }
 
 function includes({ path, files, include, exclude = [] }: Tsconfig, file: string): boolean {
+  // Turns a glob into a regular expression. A pattern that names a folder matches all below it.
   const matches = (pattern: string): boolean => {
     const source = slashed(pattern).replace(
       /\/\*\*|[^\w/]/g,

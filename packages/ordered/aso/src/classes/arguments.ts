@@ -102,6 +102,7 @@ export class ArgumentChecks {
       const converting = isRest
         ? `a.splice(${index}, a.length, ...${convert}(${value}))`
         : `${value} = ${convert}(${value})`
+      // An argument that does not fit is converted in place (conversions.ts), and tested once more.
       const test = convert === undefined ? fits : `${fits} || (${converting}, ${fits})`
       if (!mayBeOmitted[index]) return `if (!(${test})) return ${index};`
       // JSON has no undefined, so null stands for it where the type has no null.
@@ -243,6 +244,7 @@ export class ArgumentChecks {
     const declarations = this.#names.declarationsOf(typeName, scope)
     if (declarations.length > 0) return this.#namedType(declarations, value)
     const name = scope.module.textOf(typeName)
+    // A type parameter of the method is checked only if it is declared as `K extends keyof T`.
     const generic = typeParametersOf(scope.method).find((one) => one.name.name === name)
     if (generic !== undefined) return this.#key(generic.constraint, value, scope)
     if (scope.module.imported(name) !== undefined) return ANY
@@ -254,6 +256,8 @@ export class ArgumentChecks {
       case 'Record': {
         if (this.#objectTypes.keysOf(first, scope))
           return this.#object([{ node: type, scope }], value)
+        // The values are tested only if the key is a primitive type, as in `Record<string,
+        // number>`.
         const isOpen = first !== undefined && first.type in PRIMITIVES
         const values = isOpen ? this.#every(`Object.values(${value})`, second, scope) : ANY
         // TypeScript accepts a Map as a Record only if the values are `any`. `isTable` excludes

@@ -80,6 +80,7 @@ export async function compileClass(sources: Sources): Promise<CompiledClass | un
   checkDocumentTimers(chain)
   const table = await tableOf(false)
   const methods = answersHttp(chain) ? `withHttp(Class, ${table})` : table
+  // A room and a class with indexes each get a further adapter around `adapt(…)`.
   let object = isRoom
     ? `withRoom(Class, ${methods}, (methods) => ${adapted('methods')})`
     : adapted(methods)
@@ -129,7 +130,8 @@ function checkSpelling(chain: readonly Declared[], sources: Sources): void {
 
 /**
  * Refuses a member of a room that would hide `this.room`. Warns of an `onJoin` or `onLeave` that
- * would never run as a hook, because the class does not extend `Room`.
+ * would never run as a hook, because the class does not extend `Room`. A method counts as meant for
+ * a room if its first parameter has the type `Connection`, or is named `connection`.
  */
 function checkRoom(chain: readonly Declared[], isRoom: boolean, sources: Sources): void {
   for (const { module, member } of membersIn(chain)) {

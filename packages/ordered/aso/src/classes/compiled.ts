@@ -26,6 +26,7 @@ export async function isCompiled(
   if (SOURCE_MAP.test(text) || COMPILER_HELPER.test(text)) return true
   if (existsSync(`${path}.map`) || typedFiles(path).length > 0) return true
   const manifest = nearest(path, 'package.json')
+  // A file of another package counts as compiled, and so does one in a folder for a build's output.
   if (!sources.isOwn(path) || manifest !== nearest(sources.main, 'package.json')) return true
   const folders = relative(dirname(manifest ?? sources.root), dirname(path)).split(sep)
   if (folders.some((folder) => OUTPUT_FOLDER.test(folder))) return true
@@ -90,6 +91,7 @@ function namesOf(module: Module, node: Class): string[] {
 
 /** The declarations or the source that TypeScript takes for an import of this path. */
 function typedFiles(path: string): string[] {
+  // `cart.mjs` has the stem `cart` and the flavour `m`, so `cart.mts` and `cart.d.mts` come first.
   const [, stem = path, flavour = ''] = /^(.*?)(?:\.d)?\.([cm]?)[jt]s$/i.exec(path) ?? []
   const names = [`.${flavour}ts`, `.d.${flavour}ts`, '.d.ts', '/index.d.ts'].map(
     (ending) => stem + ending

@@ -105,6 +105,8 @@ export function moveInitialisers(
   for (const { name, module, value } of fields) {
     const key = keyOfInitialiser(name)
     const moved = `${INITIAL}(this.constructor[${key}]); static [${key}] = () => `
+    // The value becomes the body of an arrow function, where an object literal needs parentheses.
+    // They are added unless the author has written some.
     const parenthesis = value.extra?.parenStart as number | undefined
     if (parenthesis !== undefined) textOf(module).appendLeft(parenthesis, moved)
     else

@@ -167,6 +167,8 @@ function rename(node: Node, names: ReadonlySet<string>, text: MagicString): void
     if (child.type === 'PrivateName' && names.has(child.id.name)) {
       const [start, end] = [child.start ?? 0, child.end ?? 0]
       const key = PRIVATE_KEY + child.id.name
+      // `this.#a` becomes `this[key]` and loses its dot, `this?.#a` becomes `this?.[key]`, and `#a
+      // in x` becomes `key in x`. A declaration `#a` becomes `[key]`.
       const isAccess = node.type === 'MemberExpression' || node.type === 'OptionalMemberExpression'
       text.update(start, end, node.type === 'BinaryExpression' ? key : `[${key}]`)
       const dot = text.original.lastIndexOf('.', start)

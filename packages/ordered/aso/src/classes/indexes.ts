@@ -201,6 +201,8 @@ function withKeyTypes(
   }
   for (const field of [...carried, ...(typeof where === 'string' ? [where] : Object.keys(where))]) {
     const { shapes, list } = follow(field, fields, refuse)
+    // A path that leads into a list has one value for each item. It is allowed only in `with`, and
+    // only for the list of the key, whose items each have an entry.
     const mayEnterList = list !== undefined && lists.has(list) && carried.includes(field)
     if (list !== undefined && !mayEnterList)
       refuse(`names ${field}; only its key, and then "with", can lead into the list ${list}`, field)

@@ -19,7 +19,8 @@ export function markVerdicts(chain: readonly Declared[], edits: Map<Module, Magi
     if (member.type !== 'ClassMethod' || keyOf(member) !== 'onJoin') continue
     for (const value of returnedIn(member.body)) {
       // `return super.onJoin(…)` is not wrapped. The base class's onJoin is rewritten too, so if it
-      // returns undefined, it has admitted the client.
+      // returns undefined, it has admitted the client. An expression with an `operator`, such as
+      // `super.onJoin(…) && isOpen`, merely begins with that call, and is wrapped.
       if (/^(?:await\s+)?super\.onJoin\b/.test(module.textOf(value)) && !('operator' in value))
         continue
       const text = edits.getOrInsertComputed(module, () => new MagicString(module.text))

@@ -129,6 +129,8 @@ export class ObjectTypes {
     if (declarations.length > 0) return this.ofAll(declarations)
     const text = scope.module.textOf(name)
     if (scope.module.imported(text) !== undefined) return [UNKNOWN]
+    // Transforms or drops each property of `first`. Like a mapped type, it leaves out hidden
+    // fields.
     const mapped = (map: (property: Property, key: string) => Property | undefined): ObjectType[] =>
       this.of(first, scope).map((type) => {
         const kept = [...type.properties].flatMap(([key, property]) => {
@@ -186,6 +188,7 @@ export function fieldsOf({ body }: Class) {
   return body.body.flatMap((member) => {
     if (member.type === 'ClassProperty') {
       const name = member.static ? undefined : keyOf(member)
+      // Without an annotation, a literal as the initial value stands for the field's type.
       const initial = /^(?:String|Numeric|Boolean)Literal$/.test(member.value?.type ?? '')
         ? member.value
         : null

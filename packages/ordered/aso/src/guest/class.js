@@ -116,6 +116,8 @@ function stateHandlersOf(Class, declared) {
       if (migrating.adapt) hideProgress(this, this[MIGRATIONS_FIELD])
       return afterHook(own.onPut.call(this, caller), (result) => {
         const returned = checkedResult('onPut', result)
+        // An object that onPut returns replaces the state, so it must have all fields that are set.
+        // Null refuses the put, and undefined keeps `this`.
         const lost =
           returned &&
           Object.keys(this).find((name) => this[name] !== undefined && !(name in returned))

@@ -120,6 +120,7 @@ const defineStack = (name, method, symbol) => {
         return value
       }
       if (Object(value) !== value) throw new TypeError('a resource must be an object')
+      // An async stack also takes a resource that has only `Symbol.dispose`.
       const own = value[symbol]
       const task = needFunction(symbol === dispose ? own : (own ?? value[dispose]))
       // The result of a synchronous disposer is not awaited.

@@ -91,6 +91,8 @@ export function migrations(declared) {
           rows++
           taken++
         }
+        // A page that is shorter than its limit is the last. The migration ends with that page's
+        // last row.
         if (taken === page.length && taken < limit) progress[name] = true
       }
       if (progress[name] !== true) break

@@ -93,6 +93,8 @@ export const veilPrivateFields = (state) => {
   for (const name of names)
     Reflect.defineProperty(state, name, { enumerable: false, writable: true, configurable: true })
   linkPrivateFields(state)
+  // Defining a field above has created it, as undefined, if the state lacked it. Such a field is
+  // removed again unless the hook has set it.
   const absent = names.filter((name) => !stored.includes(name))
   return (result) => {
     for (const name of names.filter((name) => Object.hasOwn(state, name)))

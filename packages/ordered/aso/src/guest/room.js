@@ -295,6 +295,8 @@ export function withRoom(Class, methods, adapt) {
       throw roomError('REQUEST_INVALID', 'this connection has joined already')
     const { id: gateway, user, claims, address } = caller
     const session = CONNECTIONS_TABLE + id.slice(0, SESSION_CHARACTERS)
+    // The rows are sorted by id, so the first one after the session's prefix is the session's
+    // connection, if it has one.
     const [first] = roomRows('list', { after: session, limit: 1 })
     const ofSession = first?.key.startsWith(session) ? first.value : undefined
     if (ofSession && ofSession.graceMs === undefined) return false
@@ -346,6 +348,7 @@ export function withRoom(Class, methods, adapt) {
     roomRows('delete', (joined ? CONNECTIONS_TABLE : LEAVING_TABLE) + id)
     if (connection.address) caller.address = connection.address
     actAsConnection(caller, connection)
+    // An away connection keeps the reason with which its grace period began.
     const why = joined ? (joined.reason ?? reason) : 'disconnected'
     return then(own.onLeave?.call(state, connection, why, successor), () => {})
   }
@@ -398,6 +401,8 @@ export function withRoom(Class, methods, adapt) {
 
   object.onGet = function (/** @type {RoomCaller & { payload: unknown[] }} */ caller) {
     const { connection: terms, payload } = caller
+    // A get without a connection goes to the class. The empty call `[]` asks for its description
+    // (class.js), which gains the marks of a room.
     if (terms === undefined)
       return payload?.length === 0 && Array.isArray(payload)
         ? {
@@ -414,6 +419,7 @@ export function withRoom(Class, methods, adapt) {
         ? undefined
         : leave(this, caller, terms.id, payload[1])
     const stored = roomRows('get', CONNECTIONS_TABLE + terms.id)
+    // A connection may be used only through the node at which it has joined, and by no other user.
     if (!stored || stored.gateway !== caller.id || (caller.user ?? stored.user) !== stored.user)
       throw roomError('NOT_JOINED', 'this connection has left the room, or belongs to another user')
     if (terms.event === 'emit' && payload[0] === JOIN_METHOD)

@@ -103,6 +103,7 @@ const answerTrial = (Class, { optional, initialised }, state) => {
   }
   replaceFields(state, fields)
   migrationHooksOf(Class).created(state)
+  // An assignment in the constructor may go to a setter, whose name is no field.
   const valued = (initialised ?? []).filter(
     (field) => Object.hasOwn(fields, field) || !classMember(Class, field)
   )
@@ -169,7 +170,9 @@ const removeHidingField = (Class, state, name, wasRead) => {
   const clash = `the stored field ${name} is now ${get ? 'a getter' : 'a method'}`
   const access = /^[a-z_$][\w$]*$/i.test(name) ? `.${name}` : `['${name}']`
   const advice = `let onUpgrade(previous) take it from previous${access}, or delete it`
-  // Calls of clients reach a hidden method, but those of the class itself do not.
+  // The field may stay only if it hides a method that the class never calls itself. Clients still
+  // reach that method, since their calls look it up on the prototype. A name that needs brackets
+  // cannot be searched for reliably, and counts as called.
   if (get || access[0] !== '.' || classMentions(Class, `this${access}(`))
     throw invalidState(`${clash}, so its value would be lost; ${advice}`)
   defineField(state, name, value)
@@ -277,6 +280,8 @@ export const upgradeHandlerOf = (Class, declared) => {
       if (result === null) return null
       const returned = checkedResult('onUpgrade', result) ?? state
       checkKeptFields(declared, state, returned, plan)
+      // The fields that onUpgrade must not leave undefined: those with an initialiser, unless they
+      // are optional, or are new and their initial value is itself undefined.
       const valued = (declared.initialised ?? []).filter(
         (field) =>
           !declared.optional.includes(field) &&
@@ -302,6 +307,8 @@ export const upgradeHandlerOf = (Class, declared) => {
     if (!isRecord(previous) && !own.onUpgrade)
       throw invalidState('the previous state is not an object')
     const plan = /** @type {UpgradePlan | undefined} */ (payload)
+    // With a plan, `this` holds the initial values. Without one, the constructor runs here, and
+    // each field that `previous` lacks counts as new, unless it is optional.
     if (plan?.added) return upgrade(this, { ...this }, previous, plan, caller)
     const initial = constructFields(Class)
     const fields = Object.keys(initial)

@@ -19,6 +19,8 @@ import { checkedKey, fieldKey, indexTypeOf, invalid, spanOfBounds, spanOfRange }
 export function spansOfRange(definition: IndexDefinition, range: IndexRange): Span[] {
   const { where } = range
   if (!isPlainObject(where)) return [spanOfRange(definition, range)]
+  // Each list multiplies the combinations: `{ a: { in: [1, 2] }, b: 3 }` gives `{ a: 1, b: 3 }` and
+  // `{ a: 2, b: 3 }`. Each combination is one range.
   let combinations: NonNullable<IndexRange['where']>[] = [where]
   let isEmpty = false
   for (const [field, wanted] of Object.entries(where)) {
@@ -108,6 +110,8 @@ export function compileFilter(
       throw invalid(`${field} is undefined in "filter"; give it a value, or null, or leave it out`)
     const keyOf = (value: unknown): string =>
       checkedKey(field, value, Object.hasOwn(types, field) ? types[field] : undefined, 0)
+    // A plain value is a list of one. A field matches if one of its keys is in the list and within
+    // the bounds, unless the field meets the condition in `not`.
     const condition = isPlainObject(wanted) ? wanted : { in: [wanted] }
     const { in: list, not, ...bounds } = condition
     const values = isValueList(condition) ? listedValues(field, list) : undefined

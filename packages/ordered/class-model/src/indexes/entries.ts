@@ -113,6 +113,7 @@ export class Indexer {
   }
 
   #entries(id: string, fields: Value, expiresAt: Millis | undefined): Indexed {
+    // The id as UTF-8 bytes. Printable ASCII needs no conversion.
     const whole = /^[ -~]*$/.test(id) ? id : textKey(id)
     const isLong = whole.length > ID_BYTES
     const suffix = isLong ? whole.slice(0, ID_BYTES) + sha256(id).slice(0, HASH_DIGITS) : whole
@@ -124,6 +125,7 @@ export class Indexer {
       writer.begin().varint(expiresAt === undefined ? 0 : Math.min(Math.ceil(expiresAt), 2 ** 52))
       writer.text(isLong ? id : '')
       if (this.#with.length > 0) writer.raw(this.#carried(fields, item))
+      // Items with equal keys share one position, and the later entry replaces the earlier.
       const former = entries.get(position)
       bytes += writer.length + (former === undefined ? position.length : -former.length)
       entries.set(position, writer.copied())
@@ -226,6 +228,7 @@ function valueAt(
 /** The end of the lifetime of an entry's instance. Undefined if the value is malformed. */
 export function expiryOfEntry(value: Uint8Array): Millis | undefined {
   if (value.length < 2) return undefined
+  // The value begins with the expiry time, and 0 stands for none.
   return value[0] === 0
     ? Number.POSITIVE_INFINITY
     : unlessMalformed(() => new Reader(value).varint('the end'))
@@ -238,6 +241,7 @@ export function itemOfEntry(
 ): IndexItem {
   const { values, rest } = splitPosition(position, key.length)
   const from = new Reader(value)
+  // The expiry time is read only to skip it. The id that follows is empty unless it is a long one.
   const longId = unlessMalformed(
     () => from.varint('the end') >= 0 && from.utf8('the id', KEY_BYTES)
   )

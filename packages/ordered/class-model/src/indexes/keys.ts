@@ -227,6 +227,8 @@ const DOUBLE = new DataView(new ArrayBuffer(8))
 function doubleKey(value: number): string {
   // Adding 0 turns -0 into 0.
   DOUBLE.setFloat64(0, value + 0)
+  // `sign` is all ones for a negative number, and otherwise 0. So the XOR flips all bits, or only
+  // the sign bit.
   const sign = DOUBLE.getInt32(0) >> 31
   const [high, low] = [DOUBLE.getInt32(0) ^ (sign | 0x8000_0000), DOUBLE.getInt32(4) ^ sign]
   // biome-ignore format: a word in each line
@@ -237,6 +239,7 @@ function doubleKey(value: number): string {
 }
 
 function doubleOf(key: string): number {
+  // The inverse of `doubleKey`. The key of a negative number begins with a 0 bit.
   const mask = key.charCodeAt(0) < 0x80 ? 255 : 0
   for (let at = 0; at < 8; at++)
     DOUBLE.setUint8(at, key.charCodeAt(at) ^ (at === 0 ? mask | 0x80 : mask))

@@ -155,6 +155,7 @@ export function sumOf(all: readonly Counts[]): {
       (a, b) => b.calls - a.calls
     ),
     failures: Array.from(Map.groupBy(failures, keyOf).values(), (groups) => groups.reduce(joined))
+      // Keeps the most recent groups, and then lists the most frequent first.
       .sort((a, b) => b.lastAt - a.lastAt)
       .slice(0, TALLY_LIMITS.groups)
       .sort((a, b) => b.count - a.count)
@@ -164,9 +165,13 @@ export function sumOf(all: readonly Counts[]): {
 function summaryOf(name: string, all: readonly MethodCounts[]): MethodSummary {
   const sum = (read: (counts: MethodCounts) => number): number =>
     all.reduce((total, one) => total + read(one), 0)
+  // One bucket for each bound, and one for the calls above the last.
   const buckets = [...TIMING_BOUNDS, 0].map((_, at) => sum((one) => one.buckets[at] ?? 0))
   const calls = buckets.reduce((total, count) => total + count)
-  /** Interpolates within the bucket, as Prometheus does. */
+  /**
+   * Interpolates within the bucket, as Prometheus does. The bounds are in seconds, and the result
+   * is in milliseconds.
+   */
   const percentile = (share: number): number => {
     let rank = share * calls
     for (const [at, upper] of TIMING_BOUNDS.entries()) {

@@ -118,6 +118,7 @@ export class Calls {
         throw publicError(error)
       }
       const isOwn = error instanceof HalleyError
+      // A call that has merely overtaken its predecessor is not counted, because it is sent again.
       if (!(isOwn && isOutOfTurn(error, options.after))) count(record, true)
       throw isOwn ? methodError(error, method) : error
     }
@@ -197,8 +198,8 @@ export class Calls {
       const bytes = change.value instanceof Uint8Array ? change.value : NO_RESULT
       if (change.error !== undefined) {
         const error = afterReads(methodError(change.error, method), change.reads?.length ?? 0)
-        // The error of a read from another instance never ends the watch: it may have any code, and
-        // can go away when that instance changes.
+        // An error that follows a read of another instance never ends the watch: it may have any
+        // code, and can go away when that instance changes.
         if (withdrawsValue(error)) lastResult = undefined
         else if (PERMANENT_ERRORS.test(error.code)) throw error
         // The same refusal is not yielded twice. That would tell a watcher without access whenever

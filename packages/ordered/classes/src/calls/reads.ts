@@ -176,6 +176,7 @@ export class FollowedReads {
     if (this.#isStopped) return
     const wanted = new Map(reads.map((read) => [nameOf(read), read]))
     for (const [name, following] of this.#followed) {
+      // A read that is followed already is taken out of `wanted`, which leaves only the new ones.
       if (wanted.delete(name)) continue
       following.abort()
       this.#followed.delete(name)

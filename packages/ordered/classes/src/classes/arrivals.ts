@@ -80,6 +80,7 @@ export class Arrivals {
     }
     if (key === orderedKey(RELEASES_KEY)) return this.#admitReleases(versions, ownership)
     if (key !== orderedKey(CATALOG_KEY)) return this.#seeds.admit(key, versions, ownership)
+    // Only a check: `merged` throws if the catalog cannot be imported, and its result is dropped.
     merged(
       await this.#catalog.readIfAny(),
       versions.at(-1)?.value ?? null,
@@ -185,6 +186,7 @@ export class Arrivals {
   importCatalog(value: Value, ownership: Ownership = {}): Promise<WriteResult> {
     const change: Change = (name, ...records) => {
       const record = this.#asCreator(ownership)(name, ...records)
+      // A class with only one version has no outdated instances, and needs no sweep.
       if (latestOf(record).version === 1) return record
       this.#add([name])
       return reopened(record, true)

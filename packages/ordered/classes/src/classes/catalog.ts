@@ -137,6 +137,8 @@ export class Catalog {
     const isPermitted = (record: ClassRecord | undefined): boolean =>
       record === undefined ||
       record.versions.some((one) => one.version === version && one.hash === hash)
+    // A private cluster permits any version. On an open network, a yes from this node's copy is
+    // enough. Otherwise the catalog is read first, and a key that belongs to no class is permitted.
     if (this.#parts.open === undefined || (takesCalls(recordNow()) && isPermitted(recordNow())))
       return true
     return this.read().then(() => isPermitted(recordNow()))
@@ -283,6 +285,7 @@ export class Catalog {
     const { clients } = this.#parts
     const renew = this.#lease.renewal()
     const { found, value = {}, revision = 0, context } = await clients.ordered.get(CATALOG_KEY)
+    // A missing catalog counts as the revision 0, whatever revision the get reports.
     if (found ? revision !== this.#revision : this.#revision !== 0)
       this.#adopt(found ? revision : 0, value as object)
     this.#context = context

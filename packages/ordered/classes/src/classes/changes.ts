@@ -171,6 +171,8 @@ function removedMigrations(before: Succeeded, after: Succeeded): string[] {
 
 async function fieldWarnings(former: Tried, after: Tried): Promise<string[]> {
   const declared = ({ fields, outcome }: Tried) => ({ fields, declaration: outcome.declaration })
+  // The former version's fields first get the names that `crdt.renamed()` gives them, so that such
+  // a field does not look like one removed and one added.
   const renamed = unlessInvalid(() =>
     withNewNames(former.outcome.state, declared(former), declared(after))
   )

@@ -292,6 +292,7 @@ export class NodeClasses {
     if (!takesCalls(before) || before.isWorkflow) return NOTHING_TRIED
     const { hash, indexes } = latestOf(after)
     const run = `${name} ${hash}`
+    // A later page continues with the keys of the pages before it, to find duplicates across pages.
     const keys = (options.next && this.#triedKeys.get(run)) || new TriedKeys(indexes)
     const tried = await tryUpgrade(this.#parts, name, { before, after, keys }, options)
     if (tried.next === undefined) this.#triedKeys.delete(run)
@@ -314,6 +315,7 @@ export class NodeClasses {
     const former = !rollback && takesCalls(before) ? await this.#latestVersion(before) : undefined
     const code = codeToStore(options.code, former?.code)
     const version = { hash: sha256(code), deployedAt: Math.round(this.#parts.wall()) }
+    // These two checks are skipped for code that the class has had before, as in a rollback.
     const isStored = before?.versions.some(({ hash }) => hash === version.hash)
     const methods = description.methods.map((method) => method.name)
     const invalid = isStored ? undefined : (misspeltCode(code, methods) ?? missingType)

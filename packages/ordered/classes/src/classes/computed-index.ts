@@ -123,6 +123,8 @@ export class ComputedIndex {
 
   /** @throws HalleyError */
   async read(): Promise<Computed> {
+    // After an idle time, the remembered rows are too old for answers until a listing finds them
+    // again.
     if (this.#isIdle && !this.#isListing) this.#oldest = this.#listings + 1
     this.#askedAt = this.#parts.steady()
     if (this.#provisional !== undefined) return this.#provisional
@@ -171,6 +173,8 @@ export class ComputedIndex {
     // Whether this listing has had to answer before its end.
     let isSlow = false
     let isRefused = false
+    // Answers the queries that wait for this listing. Once it is slow, the queries that wait for
+    // the next listing get the same answer, and so do later ones (`#provisional`).
     const publish = (isProvisional: boolean): void => {
       const rows = this.#rows.values().filter((kept) => kept.listing >= this.#oldest)
       const listed = computedFrom(rows.map(({ row }) => row).toArray())
@@ -256,6 +260,7 @@ export function corrected(
   const within = (all: readonly Attachment[]) =>
     all.filter(([position]) => isInSpan(position, span))
   const selected = within(entries)
+  // A partial correction's `entries` are those to leave out, so the count loses them.
   if (!isWhole)
     return {
       ...stored,
@@ -263,6 +268,7 @@ export function corrected(
       unindexed: stored.unindexed + leftOut.size
     }
   const limit = question.op === 'page' ? question.limit : 0
+  // One entry beyond the limit shows whether more follow.
   const first = span.reverse ? selected.slice(-limit - 1) : selected.slice(0, limit + 1)
   const page = [...new Map([...within(isProvisional ? stored.entries : []), ...first])].sort(
     byPosition

@@ -146,6 +146,8 @@ function decoded(state: EncodedValue | undefined): Value {
 function checkCatalog(check: Check, before: Value, after: Value, isStranger: boolean): undefined {
   const offered = recordsOf(after as object)
   for (const [name, stored] of recordsOf(before as object)) {
+    // A stored record may lack its creator, which a node that stores the catalog may fill in
+    // (../old-data/creators.ts).
     const record = isStranger ? stored : withClaimedCreator(stored, offered.get(name))
     if (!isRoutine(record, offered.get(name))) check(`the class ${name}`, unlessRemoved(record))
   }
@@ -183,6 +185,8 @@ function isRoutine(before: ClassRecord, after: ClassRecord | undefined): boolean
   if (after === undefined) return false
   if (before.state === 'removing' && after.state === 'removed') return true
   const latest = latestOf(before)
+  // A version in `after` must be an unchanged earlier one, or the latest code under a higher
+  // number.
   const isKnown = (one: VersionView): boolean =>
     one.version > latest.version
       ? one.version <= latest.version + VERSIONS_AHEAD && isEqual(contentOf(one), contentOf(latest))

@@ -245,6 +245,8 @@ export class IndexCopies {
       ({ stub }) => stub.hash !== reader.hash
     )
     const others = present.filter(({ hash }) => outdated.every(({ stub }) => stub.hash !== hash))
+    // The entries of all other versions must certainly fit. Those of the `outdated` instances stay
+    // if their bundles vouch for them (`fitByNotes`), and are otherwise left out as `failed`.
     const verdict = await this.#shapes.check(record, index, reader, others)
     if ('misfit' in verdict || verdict.isPresumed) return undefined
     const stubs = outdated.map(({ stub }) => stub)
@@ -323,6 +325,7 @@ export class IndexCopies {
           revision: undefined,
           leftOut: { reason: `it has version ${version}`, later: verdict }
         }
+      // A copy is needless only if the stored state certainly fits, and lacks no field.
       const isAsStored =
         'missing' in verdict && !verdict.isPresumed && Object.keys(verdict.missing).length === 0
       const state = isAsStored ? stored.state : await copyOf(className, instance, upgrade, memory)

@@ -108,6 +108,7 @@ export function plainCursor(position: string, paging: Paging): string {
   return keyMark(paging) + Buffer.from(position, 'latin1').toString('base64url')
 }
 
+/** The position in a plain cursor, or '' if the cursor is for another class or key. */
 function plainPosition(cursor: string, paging: Paging): string {
   const mark = keyMark(paging)
   return cursor.startsWith(mark)
@@ -126,12 +127,14 @@ export function sealedCursor(
   secret: string,
   isHidden: boolean
 ): string {
+  // The plain text is the position's length in two bytes, the position, and any padding.
   const text = Buffer.alloc(2 + (isHidden ? POSITION_BYTES : position.length))
   text.write(position, text.writeUInt16BE(position.length), 'latin1')
   const tag = tagOf(text, paging, secret)
   return `s${Buffer.concat([tag, crypted(text, tag, secret)]).toString('base64url')}`
 }
 
+/** The position in a sealed cursor, or '' if the cursor is not one of this query. */
 function unsealed(cursor: string, paging: Paging, secret: string): string {
   const bytes = Buffer.from(cursor.slice(1), 'base64url')
   if (!cursor.startsWith('s') || bytes.length < TAG_BYTES + 2) return ''

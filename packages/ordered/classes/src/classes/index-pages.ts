@@ -92,11 +92,12 @@ export async function readPage(source: IndexSource, query: IndexQuery): Promise<
   const scan = await scanned(source, query, {
     room: { items: limit, bytes: PAGE_BYTES },
     // A live page (index-cursors.ts) can ask for the maximum, because its borders keep the read
-    // short.
+    // short. Any other filtered page guesses that one entry in four matches.
     firstRead: filter === undefined ? limit : isLive ? INDEX_LIMITS.page : Math.max(100, 4 * limit),
     bordersIn: (definition) => bordersOf({ className, index, definition, query }, secret)
   })
   const { definition, positions, matches, items, end, unindexed, correction } = scan
+  // The page with the matches among the first `covered` entries that were scanned.
   const pageOf = (covered: number): IndexPage => ({
     items: items.filter((_, at) => (matches[at] as number) < covered),
     ...remarksOn(unindexed, correction)
@@ -105,6 +106,8 @@ export async function readPage(source: IndexSource, query: IndexQuery): Promise<
 
   // A live page that has outgrown its borders is halved, so that both parts have room to grow.
   const kept = (length: number): number => (isLive ? Math.ceil(length / 2) : length)
+  // The index in `positions` of the page's last entry: a match if the page is full, and otherwise
+  // an entry that was only scanned.
   const last =
     end === 'room' ? (matches[kept(matches.length) - 1] as number) : kept(positions.length) - 1
   const [position, paging] = [positions[last] as string, { className, index, definition, query }]

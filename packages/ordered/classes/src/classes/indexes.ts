@@ -302,6 +302,8 @@ export class Indexes {
     const since = steady()
     for (let retries = 0; ; retries++) {
       const pauseMs = backoffMs(retries, RETRY_MS.first, RETRY_MS.longest)
+      // Only a query function names a `version`. It stops waiting for a build once the backoff has
+      // reached its longest pause.
       const skipsBuild = asked.version !== undefined && pauseMs === RETRY_MS.longest
       const found = await this.#readOnce(asked, questionFor, skipsBuild)
       if (!(found instanceof HalleyError)) return found
@@ -545,6 +547,7 @@ export class Indexes {
   #watch(className: string, index: string, changed: () => void): () => void {
     const listener = (): void => changed()
     let ids: readonly string[] = []
+    // Moves the listener to the polls of these variants, and starts each poll that is not running.
     const subscribe = (wanted: readonly string[]): void => {
       for (const id of ids) this.#polls.get(id)?.delete(listener)
       ids = wanted

@@ -262,6 +262,7 @@ export function deployed(
   // Deploying the same code can only widen its canary, because no instance goes back. A paused
   // version spreads only after a resume.
   if (isKnownVersion && (percent <= before.percent || before.isPaused)) return before
+  // A canary that is replaced keeps its share in `percent`, so that a rollback can skip it.
   const replaced = { ...latestOf(before), ...(before.percent < 100 && { percent: before.percent }) }
   const versions = isKnownVersion
     ? before.versions
@@ -304,6 +305,7 @@ export function paused(name: string, record: ClassRecord): ClassRecord {
 export function resumed(record: ClassRecord): ClassRecord {
   const { isPaused, ...rest } = record
   if (!isPaused) return record
+  // A rollout to all instances makes the latest version `stable` again, which undoes `paused`.
   const whole = record.percent === 100 && {
     stable: latestOf(record).version,
     former: record.stable

@@ -98,8 +98,9 @@ export class Seeds {
     const name = this.#catalog.nameOf(key)
     if (!isClassName(name)) return { versions }
     const isEmpty = versions.every(isPlaceholder)
-    // An always-writable object is imported without a majority too, so it goes by this node's copy
-    // of the catalog.
+    // The catalog is read afresh for an ordered entry that is hand-written, and for any on an open
+    // network. An always-writable object is imported without a majority too, so it goes by this
+    // node's copy of the catalog.
     if (isOrdered(key) && (this.#parts.open || (!isEmpty && versions.some(isHandWritten))))
       await this.#readCatalog()
     const record = this.#catalog.records.get(name)

@@ -70,6 +70,7 @@ export type Fit =
  * @param reader the version that declares the index
  */
 export function fitOf(reader: Shape, index: string, instance: Shape): Fit {
+  // The right column of the table: earlier code reads the instances of a later version.
   if (instance.version > reader.version) {
     // Whatever the later version indexes may decide who sees the instance.
     const paths = [reader.indexes[index], ...Object.values(instance.indexes)].flatMap(pathsOf)
@@ -106,6 +107,9 @@ export function fitOf(reader: Shape, index: string, instance: Shape): Fit {
 export function fitByNotes(reader: Shape, index: string, instance: Shape): Fit {
   const [from, to] = [instance.notes, reader.notes]
   if (!from || !to) return { misfit: 'does not list what its upgrade writes' }
+  // A field of the index may change in three ways: the reader's upgrade has a write to it that the
+  // instance's version lacks, the reverse holds after a rollback, or onUpgrade was edited and the
+  // instance does not have the field.
   const writes = (path: string, earlier: UpgradeNotes, later: UpgradeNotes): boolean =>
     hasNewWrite(
       path,
@@ -122,6 +126,7 @@ export function fitByNotes(reader: Shape, index: string, instance: Shape): Fit {
       (isEdited && !has(instance, fieldOf(path)))
   )
   if (changed !== undefined) return { misfit: `may change ${changed} in onUpgrade` }
+  // The notes have found no change, so `fitOf` gets a made-up trial that is large enough to count.
   const trial = { ...LARGE_CLASS, from: [instance.hash], changes: reader.trial?.changes ?? [] }
   return fitOf({ ...reader, trial }, index, instance)
 }

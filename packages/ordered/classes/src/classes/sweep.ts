@@ -238,7 +238,7 @@ export class Sweeps {
 
     const sweepOne = async ({ key, codeHashes, codes = [] }: ScannedPage['objects'][number]) => {
       const version = versionOf(codeHashes) ?? 0
-      // A run keeps its code, so the sweep only notes which versions are still needed.
+      // A workflow's run keeps its code, so the sweep only notes which versions are still needed.
       const isKept = record.isWorkflow ? version > 0 : version >= targetOf(record, key).version
       if (takesCalls(record) && isKept) return void inUse.add(version)
       try {

@@ -52,6 +52,8 @@ export async function tryUpgrade(
     triedIndexes(latestOf(after).indexes),
     keys
   )
+  // Whether the deploy would give this version of an instance the new code. It would not if the
+  // instance has that code already, or is outside the canary.
   const wouldUpgrade = (key: string, version: StoredVersion): boolean => {
     const [own, target] = [parseStub(version.code?.source), targetOf(after, key)]
     const isBehind = own !== undefined && own.version < target.version && own.hash !== target.hash

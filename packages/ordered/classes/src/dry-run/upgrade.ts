@@ -96,6 +96,7 @@ export class Upgrade {
       usesRows = true
       return nothing
     }
+    // Stands in for the rows in the first attempt. It has none, and notes whether they were read.
     const probe: Attachments = {
       get: () => use(undefined),
       scan: () => use([]),
@@ -128,6 +129,8 @@ export class Upgrade {
     if (upgrade.decision === 'refuse') return NOT_UPGRADED
     const rows = new ChangedAttachments(formerRows)
     const [timers, sends]: [TimerAction[], Send[]] = [[], []]
+    // Each turn collects the effects of the last run. If that run has set the migration's timer,
+    // the next batch runs as a tick of it.
     for (let [last, steps]: [Succeeded, number] = [upgrade, 0]; ; steps++) {
       const { state, deleteSelf } = last
       for (const [name, value] of last.attached ?? []) rows.set(name, value)

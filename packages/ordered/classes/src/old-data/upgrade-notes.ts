@@ -44,6 +44,8 @@ export function hasNewWrite(
       return false
     if (write.path.endsWith('*'))
       return write.path === '*' || (!isPrimitive && write.path === `${names[0]}.*`)
+    // The write's path may lack its beginning, so it counts if the last name of either path occurs
+    // anywhere in the other.
     const written = write.path.split('.')
     return names.includes(written.at(-1) as string) || written.includes(names.at(-1) as string)
   })

@@ -235,6 +235,9 @@ export class Queries {
       let last = first
       for (let version = fallbackOf(record, last); version; version = fallbackOf(record, last)) {
         last = await this.#attempt(call, version, surroundings)
+        // The earlier version may lack the function, or take other arguments. Its error is then of
+        // no use to the caller. Its value is fleeting, because the latest version is going to take
+        // over.
         const { result, refusal } = last
         if ('error' in result && PERMANENT_ERRORS.test(result.error.code)) break
         if (refusal === undefined)

@@ -179,6 +179,8 @@ export class Watches {
       const due = idle.filter(
         (watch) => watch.newcomers.size > 0 || watch.runAt <= steady() || this.#isStale(watch)
       )
+      // The rounds stop when no watch is due or has a time to run. A change, a new watcher and the
+      // end of a run each start them again.
       if (due.length === 0 && idle.every(({ runAt }) => runAt === Infinity)) break
       this.#start(due, { time: once(wall), asked: new Map() })
     }

@@ -209,6 +209,8 @@ export function releasesOf(parts: ClassParts, nodeClasses: NodeClasses): Release
       )
     const changed =
       later.length > 0 ? later : (current.changed ?? differing(current.classes, release))
+    // One function for each class that has to go back. All classes are checked before any is
+    // changed.
     const steps = release.classes.flatMap((code) => {
       const { name, hash, percent } = code
       if (!changed.includes(name)) return []
@@ -302,6 +304,7 @@ function appended(releases: readonly Release[], release: Stored): Release[] {
  * release that has only started such a canary is dropped.
  */
 function withoutWidened(releases: readonly Release[], next: readonly Code[]): Release[] {
+  // The canaries of the current release whose code `next` gives to more instances.
   const past = (releases.findLast(isInForce)?.classes ?? []).filter((code) =>
     next.some(
       (one) =>
@@ -315,6 +318,8 @@ function withoutWidened(releases: readonly Release[], next: readonly Code[]): Re
       isPast(one) ? { name: one.name, hash: one.hash } : one
     )
     const previous = kept.findLast(isInForce)
+    // Without such a canary, the release may have the same code and page as the one before it. It
+    // is then dropped, and passes its `retiredPages` to that one.
     const isEmptied =
       previous !== undefined &&
       release.classes.some(isPast) &&

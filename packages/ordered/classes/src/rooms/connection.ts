@@ -129,6 +129,7 @@ export class Connection implements RoomConnection {
     if (this.state === 'joining')
       throw new HalleyError('NOT_JOINED', 'this connection has not joined yet')
     const { address, isVisitor, actAs } = joined
+    // The call is made as the user who has joined, unless `options` names a user.
     const user = this.#jwt === undefined ? actAs && { actAs } : { jwt: this.#jwt.text }
     const hasUser =
       Boolean(options.user) || (options.jwt ?? options.proof ?? options.actAs) !== undefined
@@ -259,6 +260,7 @@ export class Connection implements RoomConnection {
   }
 }
 
+/** The claims of a JWT as text, without those that change with each renewal. */
 function lastingClaimsOf(jwt = ''): string {
   const [, claims = ''] = jwt.split('.')
   return Buffer.from(claims, 'base64url').toString().replace(VOLATILE_CLAIMS, '')

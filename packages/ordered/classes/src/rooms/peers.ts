@@ -37,6 +37,8 @@ export class Peers {
 
   /**
    * Applies the changes of a page. Returns the update for the connections, if there is any.
+   * `isFirst` says that a new stream begins to name the peers. The former ones are unconfirmed
+   * until it names them, and are dropped if it does not do so in time.
    * @param isShown whether a connection has been shown the former peers, which then get GRACE_MS
    */
   take(

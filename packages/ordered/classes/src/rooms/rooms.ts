@@ -84,6 +84,8 @@ export class NodeRooms implements RoomCommands {
       throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a join are an array')
     // Only checks the arguments, so that `join` itself throws if they are invalid.
     sizeOfCall(JOIN_METHOD, args)
+    // A character of base64url holds 6 bits. The session of the previous connection, if there was
+    // one, replaces the beginning of the random id.
     const random = Buffer.from(parts.random((CONNECTION_ID_CHARACTERS * 6) / 8)).toString(
       'base64url'
     )

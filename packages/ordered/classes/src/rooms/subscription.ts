@@ -189,6 +189,8 @@ export class Subscription implements Upstream {
     if (connection === undefined) return this.#leave(key, id, 'lost')
     this.#joining.delete(connection)
     if (connection.state === 'joining') connection.joined(room.peers.all.changed)
+    // Events may have been lost between the streams. The new stream also needs the connection's
+    // presence again, or its leave.
     if (entry.isResumed) connection.hear(MISSED)
     if (connection.state !== 'ended') this.announce(connection)
   }

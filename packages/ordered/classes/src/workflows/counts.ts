@@ -40,6 +40,7 @@ export function countRunEvent(
   const isDismissed = from.state === 'failed' && to.state === 'cancelled'
   if (from.endedAt !== undefined && to.endedAt !== from.endedAt && !isDismissed && !isNew)
     counters.add('runsResumed')
+  // If a failed run is cancelled, its failed cleanup was counted already when it failed.
   const isCounted = isDismissed && hasCleanupFailed(from)
   if (hasEnded && hasCleanupFailed(to) && !isCounted) counters.add('runCleanupsFailed')
   if (hasEnded) counters.add(ENDS[to.state] ?? 'runsFailed')

@@ -28,6 +28,7 @@ export function evaluateRun(
   if (rules > LATEST_RULES) return [{ ok: false, failure: TOO_NEW, usage: NO_USAGE }]
   const caller = asked.isVisitor ? { ...asked.caller, isVisitor: true } : asked.caller
   const invocation = { ...asked, caller, source: sourceUnder(asked, rules) }
+  // If the workflow's own code has failed the event, runs it again with the failure as `stopped`.
   const recorded = (outcomes: Outcomes): Evaluated => {
     const [outcome] = outcomes
     const stopped = outcome?.ok === false ? stoppedBy(outcome.failure) : undefined
@@ -53,6 +54,7 @@ export function isRunBehind({ state }: Invocation): boolean {
   return 'isBehind' in fieldsOfRun(state)
 }
 
+/** Like `then`, but synchronous if the outcomes are there already. */
 function after(outcomes: Evaluated, next: (outcomes: Outcomes) => Evaluated) {
   return outcomes instanceof Promise ? outcomes.then(next) : next(outcomes)
 }

@@ -36,6 +36,7 @@ function orderedStep(facts: EventFacts, decide: (facts: EventFacts) => Step): St
   return failure === undefined ? step : { do: 'fail', failure, violation: failure }
 }
 
+/** Why an ordered object cannot take this put, if so. `live` has its one version, or is empty. */
 function requestRefusal({ request, live }: EventFacts): Failure | undefined {
   if (request.op !== 'put') return undefined
   const [version] = live

@@ -115,6 +115,7 @@ export function sendingOf(
   const isInstance = parseStub(last?.source) !== undefined
   const wantsAnswers = code?.handlers.includes('onAnswer') === true
   const left = allowanceOf(request, isInstance && hasRunHandlers(code?.handlers))
+  // The sends share what is left of the allowance equally, and each uses up 1 of its share itself.
   return { sends, isInstance, wantsAnswers, allowance: Math.floor(left / sends.length) - 1 }
 }
 

@@ -159,6 +159,7 @@ export class Creation {
 
   #begin(): Round {
     const { boot, now, prng } = this.#init
+    // Between 200 ms and a second from now.
     const patientUntil = now() + 200 + prng.below(800)
     const number = boot + this.#rounds++
     return {
@@ -216,6 +217,7 @@ export class Creation {
    * Creates the groups if the round is won: all voters have pledged, or a majority has. The maker
    * breaks a tie. A voter that may have forgotten an earlier pledge does not count towards that
    * majority. It counts only if all have pledged, since any node that remembers has then answered.
+   * Unless N is 1, a node never wins with its own pledge alone.
    */
   #decide({ voters, pledges, isListed }: Round): void {
     const { self, options, creationFacts, create } = this.#init
@@ -227,6 +229,8 @@ export class Creation {
       pledges.size < Math.min(2, options.quorum.n)
     )
       return
+    // `sure` are the pledges that count towards a majority. `lead` is positive if they are more
+    // than half of the voters, or exactly half and this node is the maker and among them.
     const sure = [...pledges].flatMap(([node, mayHaveForgotten]) => (mayHaveForgotten ? [] : node))
     const lead = 2 * sure.length - voters.size + Number(creator === self && sure.includes(self))
     if (pledges.size < voters.size && lead <= 0) return

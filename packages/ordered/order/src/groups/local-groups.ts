@@ -410,6 +410,8 @@ export class LocalGroups {
   #recover(from: NodeId, index: number, epoch: number): void {
     const place = this.#places.get(index)
     const raft = this.groupOf(index)?.raft
+    // The request is ignored while the member is being created or removed, if its epoch is not a
+    // later one, or if the member still hears a leader.
     if (place?.is === 'changing' || epoch <= (place?.epoch ?? 0) || raft?.leaderId !== undefined)
       return
     if (epoch <= (this.#recovered.get(index) ?? 0)) return
@@ -423,6 +425,8 @@ export class LocalGroups {
       const keys = groupKeys(index)
       const log = this.#readLog(index)
       const last = log?.last ?? { index: 0, term: 0 }
+      // Applies all entries after the checkpoint to the state, since the new log begins beyond
+      // them.
       for (let at = (log?.checkpoint.index ?? 0) + 1; log !== undefined && at <= last.index; at++)
         this.journal.write(
           log.entry(at).changes.map(([key, value]): Change => [keys.state + key, value])
@@ -459,6 +463,7 @@ export class LocalGroups {
     if (group !== undefined)
       return void this.#places.set(index, { is: 'member', epoch, group, leaderlessBeats: 0 })
     this.#places.set(index, { is: 'remains', epoch, log, leaderlessBeats: 0 })
+    // Without a member, the node had resigned before. With one, its data has turned out damaged.
     if (member === undefined) return
     // If the log is intact but unreadable here, the member stays on the disk, so that a release
     // that can read the log continues with it.
@@ -467,6 +472,7 @@ export class LocalGroups {
     damaged(index, log?.unreadable)
   }
 
+  /** Restores a membership that this node gave up by mistake (../old-data/sole-voter.ts). */
   #reinstate(index: number, epoch: number, log: Log | undefined): MemberId | undefined {
     const member = resignedSoleVoter(log, this.#init.self)
     if (member !== undefined)
@@ -590,6 +596,8 @@ export class LocalGroups {
     const raft = this.groupOf(index)?.raft
     const beats = raft?.leaderId === undefined ? place.leaderlessBeats + 1 : 0
     place.leaderlessBeats = beats
+    // It asks at every second heartbeat for the first 32, and then at every 16th. A node with many
+    // groups takes the slower pace from the start.
     const everyBeats = beats < 32 && this.#places.size <= FEW_GROUPS ? 2 : 16
     if (beats > 0 && beats % everyBeats === 0)
       this.#init.seek(index, raft && { member: raft.id, term: raft.term })

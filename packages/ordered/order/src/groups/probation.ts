@@ -41,6 +41,8 @@ export class Probation {
     this.#since ??= now
     // Give up after a while, because the member with the longer log may be unable to win.
     if (now - this.#since > 3 * electionMs) return true
+    // Only the reports of the last two heartbeats count. One longer log rules the candidate out.
+    // Otherwise it is admitted once all others have reported, or after one heartbeat.
     const logs = [...this.#logs.values()].filter(({ at }) => now - at < 2 * heartbeatMs)
     if (logs.some(({ last }) => last !== undefined && isBehind(candidate, last))) return false
     return logs.length === this.others.length || now - this.#since >= heartbeatMs ? true : undefined

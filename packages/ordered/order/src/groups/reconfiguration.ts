@@ -345,6 +345,9 @@ export class Reconfiguration {
     if (isForming && this.#assigned === undefined) return
     const wanted = this.#isRetiring ? this.#others : this.#wanted(this.#ranked(this.#list))
     this.#dismissUnneeded()
+    // If the voters are the wanted ones (`isRight`), only the leadership may have to move.
+    // Otherwise they are changed once all newcomers have caught up, and only if a majority of the
+    // new voters answers and is not about to stop.
     const isReady = (member: MemberId | undefined): member is MemberId =>
       member !== undefined && (voters.includes(member) || this.stateOf(member) === 'current')
     const isRight =
@@ -592,10 +595,14 @@ export class Reconfiguration {
   #spread(first: MemberId): void {
     const { leader, member: own, predecessor, allowances, now } = this.#init
     if (!this.#trustsAssignment) return
+    // The leadership does not go back to a member that has just handed it over and has lower limits
+    // than this one (`yieldFor`).
     const hasYielded = first === predecessor && allowances.isStrict(nodeOf(first), [nodeOf(own)])
     const isMoved =
       first !== own && this.#mayLead(first) && !hasYielded && !this.#isSlow(nodeOf(first))
     this.#isContent = !isMoved && this.#newcomers.size === 0
+    // A handover would interrupt the HTTP requests of workflows, so it waits as long as one may
+    // take by default.
     const waitMs = isMoved && this.#init.hasRequests() ? REQUEST_TIMEOUT_MS : STABLE_MS
     if (isMoved && now() - this.#calmSince < waitMs) return
     this.#calmSince = now()

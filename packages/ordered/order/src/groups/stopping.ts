@@ -78,6 +78,8 @@ export class Stopping {
     if (groups === undefined || raft === undefined || this.#excusedIn.get(group) === raft.term)
       return false
     const { members } = raft.log.configuration
+    // Waiting is of no use if the group has lost its majority already, or if its preference list
+    // has no spare node that could take this one's place.
     if (!isMajority(members, (member) => !placement.isDown?.(nodeOf(member)))) return false
     const voters = (members.outgoing ?? members.voters).map(nodeOf)
     const isSpare = (node: NodeId): boolean => !voters.includes(node) && !placement.isDown?.(node)

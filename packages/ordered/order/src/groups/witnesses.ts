@@ -147,6 +147,7 @@ export class Witnesses {
     const isMember = status?.member !== undefined && status.members.voters.length > 0
     witness.leaderlessSince =
       isMember && status.leader === undefined ? (witness.leaderlessSince ?? now()) : undefined
+    // A witness stops objecting once it has had no leader for three election timeouts.
     const objects = isMember && now() - (witness.leaderlessSince ?? now()) < 3 * options.electionMs
     witness.word = { named: isMember ? namedIn(status) : [], isMember, objects }
   }
@@ -167,12 +168,16 @@ export class Witnesses {
     ).length
     const isAwaited = ({ word, firstAskedAt }: Witness): boolean =>
       word === undefined && now() - firstAskedAt < 2 * options.heartbeatMs
-    // With N = 1, a leader has no followers that could name it.
+    // If no witness names the node, it is believed only if no member is known at all, and it is on
+    // the list or may be the creator. N = 1 is exempt: its leader has no followers that could name
+    // it.
     if (pro === 0 && options.quorum.n > 1) {
       const hasVoters = (memberOf(group)?.log.configuration.members.voters.length ?? 0) > 0
       if (hasVoters || witnesses.some(({ word }) => word?.isMember)) return false
       if (!inquiry.list.includes(node) && !mayBeCreator(node)) return false
     }
+    // `pro` witnesses name the node, and `contra` object. More than `failuresSurvived` of them make
+    // a majority of N together with the node itself, so no further answer is awaited.
     return pro >= contra && (pro > failuresSurvived(options.quorum.n) || !witnesses.some(isAwaited))
   }
 

@@ -334,6 +334,7 @@ export class GroupIndexes {
       growth += is.bytes - was.bytes
       size.changes += was.entries.size + is.entries.size + COUNTS_CHANGED
       size.bytes += was.bytes + is.bytes
+      // A key needs no claim if it comes from an import, or from the instance's upgrade alone.
       if (slot.head.definition.unique && cause !== 'import') {
         const upgraded = upgradedState ? slot.indexer.of(id, upgradedState, undefined) : NOT_INDEXED
         const keys = keysAdded(slot, is, [was, upgraded])
@@ -347,6 +348,8 @@ export class GroupIndexes {
       const declared = this.#catalog?.indexes.get(slot.head.id)?.declared.get(version)
       // Only the versions of the class that declare the index are bound by it.
       if (declared === undefined) continue
+      // Only a list gives an instance several entries in one index, so the limit on all its entries
+      // together is checked only when such a list grows.
       const hasListGrown = is.entries.size > 1 && is.bytes > was.bytes
       const reason =
         is.failure ??
@@ -378,6 +381,7 @@ export class GroupIndexes {
       if (isSame(slot, before, after)) continue
       const { className, state, cursor } = slot.head
       const id = bareKey(key).slice(className.length + 1)
+      // The build has yet to reach this instance, and will index it then.
       if (state === 'building' && textKey(id) > cursor) continue
       const [was, is] = [indexedIn(slot, id, before), indexedIn(slot, id, after)]
       // The changes of this index begin here.
@@ -530,6 +534,8 @@ export class GroupIndexes {
       kinds.set(kind, (kinds.get(kind) ?? 0) + 1)
       // Indexing skips most of a large state, so only an eighth of its size counts.
       bytes += indexed.bytes + value.length / 8
+      // An instance that has its entries already is only counted. That happens if the census has
+      // begun again, and is behind the build.
       if (head.state === 'ready' || cursor <= head.cursor) continue
       totals = difference(changes, slot, totals, id, NOT_INDEXED, indexed) ?? totals
       scanned++

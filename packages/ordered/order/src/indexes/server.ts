@@ -166,6 +166,7 @@ export class IndexServer {
   receive(from: NodeId, message: GroupMessageOf<'confirm' | 'confirmed'>): void {
     const { round: number } = message
     if (message.type === 'confirm') {
+      // These two messages concern many groups, so their own `group` and `epoch` are left at 0.
       const denied = message.checks.filter((check) => !this.#holds(check)).map(({ group }) => group)
       return this.#init.send(from, { type: 'confirmed', group: 0, epoch: 0, round: number, denied })
     }
@@ -350,8 +351,8 @@ function missedBy({ request, led }: Asker): number[] {
 }
 
 /**
- * The stamp of each group's part of the index (format.ts), in the order of the request. It is 0
- * only for a group that this node no longer serves.
+ * The stamp of each group's part of the index (format.ts), in the order of the request. It is 1 if
+ * the group does not have the index yet, and 0 only for a group that this node no longer serves.
  */
 function stampsOf({ request, led }: Asker): number[] {
   const services = new Map(led.map(({ group, service }) => [group, service]))

@@ -114,6 +114,8 @@ export class ConsistentSnapshots {
     // pause is acknowledged, or its import of free keys would fail.
     if (isStranger) return step === 'importing'
     const known = this.#leases.get(cut)
+    // An unknown snapshot cannot begin at `marked` or `kept`: without the pause before them, it
+    // would not be consistent.
     if (known === undefined && (isMarked(step) || leaseMs === 0)) return false
     if (known === undefined && this.size >= CUTS) {
       const [first] = [...this.#leases].sort(([, a], [, b]) => a.until - b.until)
@@ -212,6 +214,8 @@ export function viewAt(view: Readable, cut: string | undefined): Readable | unde
       return saved === undefined ? view.read(key) : unwrap(saved)
     },
     *scan({ after, before }: Span) {
+      // Merges two sorted scans: the current pairs, and the saved former values. If both have a
+      // key, the former value counts, and a key that was absent at the snapshot is left out.
       const formers = view
         .scan({ after: prefix + after, before: prefix + before })
         [Symbol.iterator]()

@@ -12,6 +12,9 @@
 //   its predecessor is in progress         it begins after the predecessor
 //   otherwise                              it begins at once
 //
+// Some receipts say only that the earlier attempt had no effect. The request then continues with
+// the last two rows, as a rerun that must have no effect either.
+//
 // Invariants: at most one attempt at a request is in progress. At most `WAITING_ATTEMPTS` wait for
 // any one event or receipt.
 

@@ -49,6 +49,8 @@ export class EventLogger {
     if (added !== undefined) run.afterwards(added.committed)
     const release = () => this.#release(run, response, isRerun || isRecorded)
 
+    // A call with a draft opens the shared entry, or joins it. A call without one only joins an
+    // entry that is open already, since it may have read the changes in that entry.
     if (mayShareEntry(run, cuts) && (draft !== undefined || store.isOpen)) {
       if (requester !== undefined) requester.isLogged = draft !== undefined || isRecorded
       return store.join(draft, release, isRecorded ? bytesOf(response) : 0, run.indexed)

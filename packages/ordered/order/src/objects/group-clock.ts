@@ -184,6 +184,8 @@ export class GroupClock {
       if (!hasLeapt && Math.abs(corrected - offset) <= LEAP_MS) return this.#adopt(corrected)
       this.#doubt = this.#beginDoubt(now, 0)
     }
+    // The time is in doubt here. The bounds are infinite until a majority has answered, and wider
+    // than LEAP_MS if its clocks disagree.
     const bounds = this.#bounds(own - now, now - FRESH_MS)
     const width = bounds.most - bounds.least
     if (!Number.isFinite(width) || (width > LEAP_MS && now - this.#doubt.at < PATIENCE_MS)) return
@@ -191,6 +193,10 @@ export class GroupClock {
     this.#adopt(clamp(offset ?? this.#firstOffset(now, own), bounds))
   }
 
+  /**
+   * Measures the other voters' clocks. With a `maxAgeMs` of 0, as after a leap, only new samples
+   * can end the doubt. At the start of a term, earlier ones count too.
+   */
   #beginDoubt(now: Millis, maxAgeMs: Millis): { at: Millis; since: Millis } {
     const { self, leader, clocks } = this.#init
     for (const node of allVoters(leader.members).map(nodeOf))
@@ -199,6 +205,7 @@ export class GroupClock {
     return { at: now, since: maxAgeMs === 0 ? now : Number.NEGATIVE_INFINITY }
   }
 
+  /** Sets the offset, and passes a correction on to `age` through `#gainedMs` (see DRIFT_MS). */
   #adopt(offset: Millis): void {
     const backMs = (this.#offset ?? offset) - offset
     if (backMs < DRIFT_MS) this.#gainedMs = Math.max(0, this.#gainedMs + backMs)

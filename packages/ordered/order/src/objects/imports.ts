@@ -51,6 +51,8 @@ export function stage(
   // An import may be the repair of a damaged object.
   const replaced = unlessDamaged(() => store.load(key))
   const before = store.load(hidden)
+  // `previous` is undefined for the first part. A later part must follow the one that was staged
+  // last. If this very part was staged last, the request is a retry.
   if (previous !== undefined && tokenOf(before) !== previous)
     return tokenOf(before) === token ? undefined : INCOMPLETE
   const content = {
@@ -60,6 +62,7 @@ export function stage(
     expiresAt: store.time + STAGED_MS
   } as const
   const next = store.next({ ...content, born: before?.born ?? '' })
+  // The first part begins a new life, so the rows of an abandoned import become garbage.
   const after =
     previous === undefined
       ? { ...next, born: sha256(`${hidden} ${next.dot.counter} ${store.time}`).slice(0, 16) }

@@ -208,6 +208,8 @@ export class Receipts {
     hasEffect: boolean
   ): 'recorded' | 'not-needed' | 'no-room' {
     const { request, caller, attempt, numbered } = identified
+    // An event without an effect gets no receipt in two cases: it is a read that no other attempt
+    // can contradict (the first attempt, or `isLargeValue`), or its failure is temporary.
     const isRead = request.op !== 'put' && request.op !== 'delete'
     const needsNone = isRead && (attempt.elapsedMs === 0 || isLargeValue(response))
     if (!hasEffect && (needsNone || !isFinal(response))) return 'not-needed'

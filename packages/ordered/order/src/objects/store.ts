@@ -240,6 +240,8 @@ export class Store {
    */
   next(content: Content, joining?: Key): Sibling {
     if (joining !== undefined && this.#open?.takes(joining) === false) this.seal()
+    // An instance that is new to the open entry shares that entry's index. Any other write takes
+    // the next index, also a further call of the open entry's instance (open-entry.ts).
     const isShared = joining !== undefined && this.#open !== undefined && !this.#open.find(joining)
     const position = this.#positions.of(this.#lastIndex + (isShared ? 0 : 1))
     const dot = { actor: this.#init.actor, counter: revisionAt(position, content.kind === 'value') }
@@ -284,6 +286,8 @@ export class Store {
     const anchor = this.#positions.change(log.last.index + 1)
     if (anchor !== undefined) changes.splice(1, 0, anchor)
     for (let at = 0; at < objects.length; at++) index(changes, objects[at] as Draft)
+    // The draft's changes may set the same counter. This change comes later and overrides theirs,
+    // so it has to include the draft's growth.
     if (this.#uncounted !== 0) {
       const growth = this.#uncounted + ((draft && this.#growthOf(draft).get(KEYS.usage)) ?? 0)
       const bytes = countOf(this.view.read(KEYS.usage)) + growth
@@ -425,6 +429,8 @@ export class Store {
       const here = countOf(this.view.read(key))
       const before = elsewhere(key).reduce((sum, bytes) => sum + countOf(bytes), here)
       usage.read(key, before, now() + options.heartbeatMs)
+      // `before` and `used` are the sums over the node's groups, before and after the write. `here`
+      // and `usedByGroup` are the same for this group alone.
       const used = before + growth + (freed?.get(key) ?? 0)
       const usedByGroup = here + used - before
       const isExempt = isOwn && usedByGroup <= allowed / groups
@@ -538,6 +544,7 @@ export class Store {
   /** What the draft changes besides the object itself. */
   #changes(draft: Draft): readonly Change[] {
     const { key, before, after, staged } = draft
+    // The usual call keeps the size, code, timers and lifetime, and so changes no other key.
     if (this.#growthOf(draft) === NO_GROWTH && before?.expiresAt === after?.expiresAt) return []
     const changes = [...this.#attachingOf(draft).changes]
     // An object that gets connections, by a join or an import, is marked as a room, so that the

@@ -1,6 +1,7 @@
 // Routes the queries of this node's clients to the leaders of their groups, and retries each until
-// it is answered or times out. Every request has an id, so sending it twice is harmless
-// (objects/receipts.ts).
+// it is answered or times out. A request has an id, so sending it twice is harmless
+// (objects/receipts.ts). Only an emit (`isEmit`) has none, and is not repeated once it may have
+// run.
 //
 //   no leader known ──find──► the group's preference list, its last known members, the maker
 //         ▲                      │ the leader answers: ask it
@@ -154,6 +155,7 @@ export class Router {
     // Until the group set is known, all queries wait at the first group.
     const route = this.#route(groupAt(where, groupSet()?.groups ?? 1))
     const pending: Pending = {
+      // The numbers wrap around, so that they stay small integers.
       number: this.#asked++ % 2 ** 30,
       query,
       where,
@@ -352,6 +354,7 @@ export class Router {
   tick(): void {
     const lateMs = this.#init.now() - this.#checkAt
     if (lateMs < 0) return
+    // A tick that is this late shows that the node was paused.
     if (lateMs > this.#init.options.electionMs) this.#resumedAt = this.#init.now()
     this.#checkAt = Number.POSITIVE_INFINITY
     for (const route of this.#routes.values()) if (route.pending.size > 0) this.#check(route)
@@ -519,7 +522,8 @@ export class Router {
     const { self, options, groupSet, creationFacts } = this.#init
     if (this.#unwrittenAt < since || via !== undefined || this.#isTooLonely) return false
     if (groupSet() === undefined || creationFacts().isAlone) return true
-    // A member whose disk refuses writes answers only now and then.
+    // A member whose disk refuses writes answers only now and then. So a member counts as running
+    // if it has answered at all once the query was an election timeout old.
     const runs = (node: NodeId): boolean =>
       node === self || (seenAt.get(node) ?? since) >= since + options.electionMs
     return members.includes(self) && 2 * members.filter(runs).length > members.length

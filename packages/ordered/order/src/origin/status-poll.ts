@@ -260,6 +260,8 @@ function viewOf(group: number, poll: Poll, { isTrusted }: StatusPollInit): Group
   const informant = leading ? best : reports.find(({ status }) => status.member !== undefined)
   const { members } = (informant ?? best).status
   const survivor = leading ? best : survivorOf(reports, isTrusted)
+  // The leader's word counts unless it is `current`, which the member has to confirm by its own
+  // answer (see `isSettled`).
   const stateOf = (member: string): MemberState => {
     const known = leading && (leading.states[allVoters(members).indexOf(member)] ?? 'silent')
     if (known !== undefined && known !== 'current') return known

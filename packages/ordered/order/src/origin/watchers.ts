@@ -56,10 +56,13 @@ export class Watches {
     const known = this.#keys.get(key)?.known
     if (known === undefined || known === 'unreachable')
       return known === undefined ? 'none' : 'settled'
+    // An absent object has its group's revision, which rises with every write to the group. So a
+    // later revision is no change if the object is absent and the watcher has seen it absent.
     const isLater = known.revision > (context[this.#init.groupSet()?.id ?? ''] ?? 0)
     return isLater && (known.exists || versions !== 0) ? 'settled' : 'none'
   }
 
+  /** What a watcher would have seen if it had read the object at the time of the last poll. */
   knownOf(key: Key): SeenRevision {
     const [known, actor] = [this.#keys.get(key)?.known, this.#init.groupSet()?.id]
     if (typeof known !== 'object' || actor === undefined) return { context: {} }

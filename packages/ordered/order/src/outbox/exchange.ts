@@ -133,6 +133,10 @@ export class Exchange {
     this.#continue()
   }
 
+  /**
+   * Delivers the next part when it is due: at once if the response has ended, and for a stream
+   * after a pause in which more chunks gather. Any other body waits for its end.
+   */
   #continue(): void {
     if (this.#isHeld) return
     if (this.#end !== undefined) return this.#deliver()

@@ -143,6 +143,8 @@ export class Inbox {
       ])
     }
     for (const letter of letters.slice(answers.length)) {
+      // The answers travel back in one message, so the batch ends once they are large. The senders'
+      // group delivers the remaining letters again.
       if (answers.reduce((sum, { value }) => sum + (value?.length ?? 0), 0) >= SEND_BYTES) break
       const answer = answerTo(letter.serial, known) ?? this.#sharedAnswer(batch, letter, known)
       if (answer === undefined) return this.#run(batch, letter, known.received)
@@ -186,9 +188,12 @@ export class Inbox {
       })
     const record = (answer: Answer): Change[] => {
       answers.push(answer)
+      // Only the answers to this batch's letters stay in the record (see the header).
       const kept = received.filter(([serial]) => letters.some((one) => one.serial === serial))
       return [[name, RECEIVED.encode([...kept, [letter.serial, answer]])]]
     }
+    // A key that looks like an instance's may belong to a plain object, so the event runs even if
+    // no class was found. `noClass` is the error only if there is no such object either.
     const [instance, noClass] = split(found)
     if (noClass !== undefined && isTransientFailure(noClass)) return batch.done(noClass)
     const argument = noClass?.code === 'OUTBOX_UNSUPPORTED' ? noClass : argumentOf(letter)

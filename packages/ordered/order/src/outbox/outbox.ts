@@ -525,6 +525,8 @@ export class Outbox {
         ended(result)
       })
     )
+    // If no response has come by `promptUntil`, the sender counts as slow. A webhook of the prompt
+    // pool then gives up its slot, and lingers.
     const promptUntil = this.#parts.now() + Math.min(PROMPT_MS, timeoutMs / 2)
     const stopWatching = this.#later(promptUntil - this.#parts.now(), () => {
       this.#slow.set(paceOf(entry), true)
@@ -599,6 +601,8 @@ export class Outbox {
       later: this.#later,
       touched,
       accepts: ({ status }) => {
+        // Any status other than a 409 or a transient one ends the doubt. A recent 409 while in
+        // doubt may mean that the earlier attempt is still running, so the request is repeated.
         isInDoubt &&= status === 409 || isTransient(status)
         if (!isInDoubt || !this.#noteConflict(entry, status)) return true
         retry(STILL_RUNNING)
@@ -652,7 +656,10 @@ export class Outbox {
         error === undefined || entry.envelope.method.startsWith(RUN_CALL)
           ? []
           : [...this.#giveUp(entry, error), ...(isKept ? this.#keep(entry, error) : [])]
+      // The sender of a resent send has been told of its failure already, so only a success is news
+      // to it.
       const isNews = wantsAnswer && (error === undefined || !this.pending.isResent(entry))
+      // A receiver that has sent something has used up the part of the allowance that it was lent.
       const left = answer.hasSent ? allowance - lent(entry.envelope) : allowance
       return [
         ...failure,
@@ -710,6 +717,8 @@ export class Outbox {
     }
     const found = this.#read(() => ({ sender: store.load(key), argument: this.#argumentOf(entry) }))
     if (this.#isRetiring) return
+    // No onAnswer can run if the sender is gone, or if a record is damaged (`found` is undefined).
+    // Only the damage counts as a failure.
     if (found?.sender?.born !== born) {
       store.append(remove(found === undefined ? LOST.error : undefined))
       return done(0)

@@ -212,6 +212,7 @@ export class Pending {
     if (sends.every(({ isAbort }) => isAbort)) return undefined
     const bytes = sends.reduce((sum, send) => sum + bytesOf(send), 0)
     const mayUseReserve = sends.every((send) => send.isAbort || this.#isPrompt(send))
+    // Checks four limits: the number of sends and their bytes, for the sender and for the group.
     for (const [box, limit, factor, whose] of [
       [this.#bySender.get(senderOf({ from: bareKey(key), born })), LIMITS.object, 1, 'this object'],
       [this.#all, LIMITS.group, mayUseReserve ? RESERVE : 1, 'the objects of this group']
@@ -228,6 +229,7 @@ export class Pending {
     return undefined
   }
 
+  /** Whether few sends wait for this send's target, so that it may use the RESERVE. */
   #isPrompt(send: Address): boolean {
     const box = this.#byTarget.get(this.#targetOf(send))
     const { sends, bytes } = LIMITS.group
@@ -335,6 +337,7 @@ export class Pending {
     this.#serials.delete(entry.serial)
     entry.isRemoved = true
     entry.attempt?.close()
+    // The id stays stored while the list of failures still shows the send.
     const isShown = this.#failed.some(({ serial }) => serial === entry.serial)
     return [...removal(entry.serial), ...(isShown ? [] : this.#withoutId(entry.serial))]
   }

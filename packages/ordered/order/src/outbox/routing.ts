@@ -108,6 +108,7 @@ function segmentsOf({ origin, pathname }: Pick<URL, 'origin' | 'pathname'>): str
     if (name === '..') segments.pop()
     else if (bare !== '') segments.push(bare)
   }
+  // A host name with a dot at its end, as in `example.com.:8080`, names the same host.
   return [origin.replace(/\.(?=(:\d+)?$)/, ''), ...segments]
 }
 

@@ -311,6 +311,7 @@ export class Leader {
    * answer. They need all entries since it began.
    */
   get copied(): number {
+    // A follower still answers if it has done so within two of the longest pauses between retries.
     const since = this.#init.now() - 2 * LONGEST_RETRY_MS
     return this.#reached(
       ({ isLost, isCopying, heardAt }) => !isLost && isCopying && heardAt > since
@@ -430,6 +431,9 @@ export class Leader {
       this.#isRoundWanted = false
     }
     const { index } = this.#log.last
+    // The spares get the new entries too if their deadline has come, or if there is a new entry and
+    // SPARE_MS have passed. Until then a spare is sent nothing once it has all entries up to
+    // `#broadcast.index`.
     const isForAll =
       now() >= this.deadline || (index > this.#awaited && now() >= this.#broadcast.at + SPARE_MS)
     if (isForAll) this.#broadcast = { at: now(), index }
@@ -493,6 +497,7 @@ export class Leader {
     else if (message.type === 'installed') this.#installed(follower, message)
     else this.#appended(follower, message.index)
     if (follower.isLost) return
+    // A follower counts as copying from the start of a snapshot until it reaches the checkpoint.
     follower.isCopying =
       typeof follower.mode === 'object' ||
       (follower.isCopying && follower.match < this.#log.checkpoint.index)
@@ -546,6 +551,7 @@ export class Leader {
       follower.matchRound = this.#round
       this.#progressed(follower)
     }
+    // Streaming begins once the follower has the snapshot, or the entry that the probe asked about.
     const awaited = typeof mode === 'object' ? mode.checkpoint.index : follower.next - 1
     if (mode !== 'streaming' && follower.match >= awaited) follower.mode = 'streaming'
     if (follower.mode === 'streaming') follower.next = Math.max(follower.next, follower.match + 1)
@@ -556,6 +562,8 @@ export class Leader {
     // If the follower lacks what it had acknowledged before this round began, its disk has gone
     // back in time.
     if (previous <= match && round > matchRound) follower.isLost = true
+    // A mismatch is out of date if the follower has acknowledged that entry since, if it answers an
+    // earlier probe, or if a snapshot is being installed.
     const isCurrent =
       previous > match && (mode === 'streaming' || (mode === 'probing' && previous === next - 1))
     if (follower.isLost || !isCurrent) return
@@ -620,6 +628,7 @@ export class Leader {
     const { member, mode, match, next, isLost } = follower
     if (mode !== 'streaming' || isLost || next > log.last.index) return false
     if (log.bytesBetween(match, next - 1) >= WINDOW_BYTES) return false
+    // If nothing was in flight, the time until a retry counts from this message.
     if (match + 1 === next) follower.retryAt = this.#init.now() + follower.retryMs
     const entries = log.piece(next)
     if (entries === undefined) {

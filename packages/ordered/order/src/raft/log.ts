@@ -335,6 +335,8 @@ export class Log {
     isLast: boolean,
     mayGrow = true
   ): string | undefined {
+    // Every stored key in the piece's range is first marked for removal. The piece's own pairs then
+    // take the place of their removals.
     let upTo = isLast ? undefined : (pairs.at(-1)?.[0] ?? after)
     const changes = new Map<string, Uint8Array | null>()
     for (const [key] of this.scan({

@@ -296,6 +296,8 @@ export class Raft {
   }
 
   #vote(from: MemberId, { term, ballot, last }: MessageOf<'vote'>): void {
+    // A member that hears a leader ignores elections, unless that leader has asked for one (section
+    // 4.2.3).
     if (ballot !== 'transfer' && this.leaderId !== undefined) return
     if (ballot !== 'pre') this.observe(term)
     const isFree =
@@ -393,6 +395,8 @@ export class Raft {
   ): void {
     const { log, journal } = this.#init
     if (!this.#has(previous)) {
+      // The leader should try next at the end of this log if it is too short. If its entry has
+      // another term, the logs are known to agree only up to the commit index.
       const hint = previous.index > log.last.index ? log.last.index : this.#commit
       return this.#answer(from, {
         type: 'mismatch',

@@ -209,6 +209,8 @@ export class Rooms {
     const room = this.#rooms.get(key)
     if (room === undefined) return
     for (const broadcast of broadcasts) this.#broadcast(room, broadcast)
+    // A name is a table's letter and a connection's id. A connection that the event has only moved
+    // to the other table is still `stored`, and stays. The other changed ones have left.
     const stored = new Set(
       changes.flatMap(([name, bytes]) => (bytes === null ? [] : name.slice(1)))
     )

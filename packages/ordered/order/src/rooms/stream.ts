@@ -81,6 +81,8 @@ export class Stream {
       isFirst: false,
       changes: new Map()
     }))
+    // The new change replaces the waiting one. Only a peer's first change has its identity, so that
+    // is carried over, unless the peer is gone.
     const identity = change.presence && room.changes.get(change.id)?.identity
     room.changes.set(change.id, identity === undefined ? change : { ...change, identity })
   }
@@ -88,6 +90,7 @@ export class Stream {
   listen({ stream, page }: Cursor, reply: (page: RoomPage) => void, now: Millis): void {
     // The earlier poll is a duplicate, or has timed out.
     this.release()
+    // A poll that does not name the last page has missed it, and gets it again.
     if (this.#last !== undefined && (stream !== this.id || page < this.#last.page))
       reply(this.#last)
     else this.#poll = { reply, since: now }
