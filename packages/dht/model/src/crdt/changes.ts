@@ -145,6 +145,8 @@ class Recorder {
       const id = idOf(key)
       const entry = before.get(id) ?? newNode(key)
       const written = place.written?.entries.get(id)
+      // An element of a set has no value that could differ, so an old one changes only if the
+      // sandbox reports that it was added again.
       const isUntouchedElement =
         container.type === 'set' && written === undefined && entry.marks.length > 0
       if (!isUntouchedElement) {
@@ -194,6 +196,9 @@ class Recorder {
       const rank = parent === this.#root && !isField ? this.#rankOfUndeclared(node) : this.#write.at
       return this.#assign(node, declaration, value, isWritten, rank, place)
     }
+    // The entry is a container. It needs a mark only to stay in its parent, so a declared field
+    // gets none. Any other gets one if it was written, or if something inside it was, except by a
+    // baseline. An element of a set has nothing inside.
     const hasWrittenInside =
       container.type !== 'set' && this.entries(node, declaration, value, place)
     if (isField || !(isWritten || (hasWrittenInside && this.#kind !== 'baseline')))
@@ -205,6 +210,7 @@ class Recorder {
 
   /** The rank for a change of an undeclared field of the state: see ChangeKind. */
   #rankOfUndeclared({ marks }: TreeNode): Millis {
+    // The rank 0 would make the change count as an initial value, so a tick has at least 1.
     if (this.#kind === 'tick') return marks[0]?.rank || 1
     return this.#kind === 'creation' ? 0 : this.#write.at
   }
@@ -245,6 +251,7 @@ class Recorder {
   ): boolean {
     if (!isWritten && areEqualParts(valueOfNode(node, declaration), value)) return false
     const [winner] = node.marks
+    // A baseline only replaces the value in the winning mark, which keeps its write and its rank.
     if (this.#kind !== 'baseline') node.marks = marksOf(place.writes, rank, value)
     else
       node.marks = winner === undefined ? marksOf(place.writes, 0, value) : [{ ...winner, value }]

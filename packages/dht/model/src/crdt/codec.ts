@@ -140,6 +140,11 @@ class NodeWriter {
     }
   }
 
+  /**
+   * Writes a frame for each entry that the state shows, and then the hidden entries with their
+   * keys. Those are not in the state, but still have a node, such as a removed counter with a
+   * tombstone.
+   */
   #entries(entries: ReadonlyMap<string, TreeNode>, container: Declaration, value: Part): void {
     const shown = entriesOf(value)
     let found = 0
@@ -148,6 +153,8 @@ class NodeWriter {
       const entry = entries.get(idOf(key))
       if (entry !== undefined) found++
       const unsettled = this.#unsettled
+      // An excerpt may leave out any entry of a map or a set, so none may refer to the write of the
+      // entry before it.
       if (container.type !== 'record') this.#previous = undefined
       this.#to.withLength(() => this.node(entry ?? newNode(key), typeOfEntry(container, key), part))
       this.#to.byte(this.#unsettled === unsettled ? 1 : 0)
@@ -166,6 +173,7 @@ class NodeWriter {
   #write(write: Write): void {
     const { line, at } = write
     const index = this.#indices.get(line)
+    // Only the last write has a line that is not among the tree's.
     if (index === undefined) this.#unsettled++
     if (this.#previous?.line === line && this.#previous.at === at) this.#to.varint(SAME_WRITE)
     else if (index === undefined) this.#to.varint(LAST_WRITE)
@@ -176,6 +184,10 @@ class NodeWriter {
     this.#previous = write
   }
 
+  /**
+   * Writes the rank and the value of a mark. The rank 0 is stored as 0. Any other is stored as 1
+   * plus its distance from the stamp, which is usually a single byte.
+   */
   #assignment(mark: Mark, winner: Mark): void {
     const { at, rank, value } = mark
     this.#to.varint(rank === 0 ? 0 : 1 + at - rank)
@@ -247,6 +259,8 @@ export function readHeadOfTree(bookkeeping: Uint8Array): Head {
   if (seal !== SEAL.noLastWrite && lastAt <= writers.latest)
     throw new WireError('the last write is not the latest')
   const last = openWrite(lastAt)
+  // Both seals above `open` say that the last write has its dot. `first` is then its counter or an
+  // earlier one, and so at least 1.
   const isSealed = seal > SEAL.open && first > 0
   const lineOfLast = isSealed
     ? writers.addLast(actor, first, lastAt, seal === SEAL.alone)
@@ -281,6 +295,7 @@ function readLine(from: Reader): Line {
     from: start,
     to: start + from.varint('a stamp', 0, LAST_STAMP - start)
   }
+  // The archive of everybody has no actor, and that of a period only the digits of a database.
   const digits = isArchive(line) ? [0, databaseOf('0'.repeat(ACTOR_DIGITS)).length] : [ACTOR_DIGITS]
   if (!digits.includes(actor.length)) throw new WireError('an actor is invalid')
   return line
@@ -346,6 +361,7 @@ class NodeReader {
     if (isContainer(declaration)) return { line, at, rank: 0, value: undefined }
     if (declaration.type === 'counter')
       return { line, at, rank: 0, value: this.#number(this.#from.byte()) }
+    // `NodeWriter.#assignment` explains this form of the rank.
     const age = this.#from.varint('a rank', 0, at)
     const form = isWinner ? AS_WINNER : this.#from.byte()
     const value = form === AS_WINNER ? ofWinner : form === NO_VALUE ? undefined : this.#value()
@@ -367,6 +383,7 @@ class NodeReader {
       byLine(placed).some(({ length }) => length > SPANS_OF_LINE)
     )
       throw new WireError('a line has too many spans')
+    // Now that the line of the last write is known, the tombstones that it has settled can go.
     const line = this.#places.get(this.#last.line)
     return line === undefined ? placed : withoutTombstones(placed, { line, at: this.#last.at })
   }

@@ -163,6 +163,8 @@ export function checkGrowth(declaration: RecordDeclaration, state: Value, bytes:
       () =>
         encodeValue(initialOf(record), 'the initial values', Infinity).length + countFields(record)
     )
+  // Each record is charged the weight of all its declared fields. That includes the records nested
+  // in it, so only those that are entries of a map are charged themselves.
   let room = FREE_BYTES + GROWTH * bytes
   const visit = (type: Declaration, value: Part, isInRecord: boolean): void => {
     if (type.type !== 'map' && type.type !== 'record') return
@@ -181,6 +183,7 @@ export function checkGrowth(declaration: RecordDeclaration, state: Value, bytes:
 /** A state may grow by FREE_BYTES, and by GROWTH times its own size. */
 const [FREE_BYTES, GROWTH] = [65_536, 16]
 
+/** A weight for the work that a record's fields cause: 4 for each, including nested ones. */
 function countFields(type: Declaration): number {
   return type.type === 'record'
     ? Object.values(type.fields).reduce((sum, one) => sum + countFields(one), 0)

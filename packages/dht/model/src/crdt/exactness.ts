@@ -92,6 +92,8 @@ export function snapshotOf({ marks, spans, entries }: TreeNode, path: EntryKey[]
  * @param origin identifies the version that was upgraded, if it had no tree
  */
 export function actorOfUpgrade(before: Snapshot, after: Snapshot, origin = ''): string {
+  // The nodes with marks or spans that the other snapshot lacks. In `before`, the upgrade has
+  // replaced those. In `after`, it has written them.
   const onlyIn = (nodes: Snapshot, others: Snapshot): Snapshot => {
     const lists = new Set<unknown>(others.flatMap(({ marks, spans }) => [marks, spans]))
     return nodes.filter(({ marks, spans }) =>

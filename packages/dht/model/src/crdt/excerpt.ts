@@ -79,6 +79,8 @@ function ofRecord(
   frames: Frames,
   written: WrittenNode | undefined
 ): Excerpt {
+  // `was` and `is` give the index of each field in `before` and `after`. `cut` has the excerpts of
+  // the fields that both have. A deleted field keeps its whole frame.
   const [was, is] = [before.byName(), after.byName()]
   const cut = new Map<string, Excerpt>()
   const nodes = [...was].map(([name, index], at) => {
@@ -138,6 +140,8 @@ function ofCollection(
   // the first of the unchanged entries that precede `at`.
   let [next, runFrom] = [0, 0]
   for (let at = 0; at <= before.count; at++) {
+    // An entry is left out if it is unchanged, its node is settled, and the sandbox has not
+    // reported it as written. The pass runs one step past the end, to add the last such run.
     const isPair = at < before.count && next < after.count
     if (
       isPair &&
@@ -152,6 +156,8 @@ function ofCollection(
     runFrom = at + 1
     if (at === before.count) break
     const key = before.key(at)
+    // If both versions have the same key here, the entry may have changed. Otherwise it counts as
+    // removed. The entries of `after` that are left at the end count as added.
     if (isPair && areSameBytes(key, after.key(next))) {
       const name = decodeBoxed(key) as EntryKey
       const parts = { before: before.value(at), after: after.value(next++), node: frames.node(at) }
@@ -188,6 +194,10 @@ function ofCollection(
  */
 type Place = Uint8Array | Excerpt | undefined
 
+/**
+ * Puts the entries that were left out back into the excerpt's new node. `count` is the number of
+ * entries of the whole.
+ */
 function restored(node: Uint8Array, places: readonly Place[], count: number): Uint8Array {
   const frames = new Frames(node, places.filter((place) => !(place instanceof Uint8Array)).length)
   let at = -1
@@ -201,6 +211,7 @@ function restored(node: Uint8Array, places: readonly Place[], count: number): Ui
   return frames.with(pieces, count)
 }
 
+/** A fast hash of an encoded key. A collision only keeps an unchanged entry in the excerpt. */
 function hashOf(bytes: Uint8Array, start = 0, end = bytes.length): number {
   let hash = 0
   for (let at = start; at < end; at++)
@@ -345,10 +356,12 @@ class Frames {
     return new Reader(frame).view('a node', frame.length)
   }
 
+  /** The bytes of the frames from `from` up to, but not including, `to`. */
   run(from: number, to: number): Uint8Array {
     return this.#bytes.subarray(this.#offsets[from], this.#offsets[to])
   }
 
+  /** The frame with another node in it. Its last byte, which says whether it is settled, stays. */
   withNode(index: number, node: Uint8Array): Uint8Array {
     const end = this.#endOf(index)
     return joined([varintOf(node.length), node, this.#bytes.subarray(end - 1, end)])

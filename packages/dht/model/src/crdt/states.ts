@@ -96,6 +96,7 @@ function upgradedTree(
 ): Tree {
   const before = former ? snapshotOf(former.root) : []
   const tree = former ? retyped(former, declaration) : emptyTree(declaration)
+  // The write's actor is a hash of its effect (exactness.ts), so it is filled in afterwards.
   const write = derivedWrite(tree, '', from)
   if (!recordChanges(tree, state, write, 'baseline')) return tree
   const actor = actorOfUpgrade(
@@ -137,6 +138,10 @@ export function conformedState(declaration: RecordDeclaration, plain: EncodedVal
   return encode(conformed(declaration, decode(declaration, plain)))
 }
 
+/**
+ * Decodes a handler's state, and checks that it fits the declaration. Unlike `conformed`, it
+ * converts nothing.
+ */
 function checked(declaration: RecordDeclaration, plain: EncodedValue): Value {
   const state = decode(declaration, plain)
   checkParts(declaration, state)

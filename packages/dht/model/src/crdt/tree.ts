@@ -95,6 +95,8 @@ export function valueOfNode(node: TreeNode, declaration: Declaration): Part {
   if (declaration.type === 'counter') return countOf(node, declaration.initial)
   if (!isContainer(declaration))
     return node.marks.length > 0 ? node.marks[0]?.value : declaration.initial
+  // A container shows its declared fields, with or without a node, and the other entries that are
+  // present. A field whose value is undefined was deleted.
   const fields = declaration.type === 'record' ? Object.keys(declaration.fields) : []
   const nodes = new Map(fields.map((name) => [idOf(name), newNode(name)]))
   const declared = new Set(nodes.keys())
@@ -126,6 +128,7 @@ function compareBytes(a: Part, b: Part): number {
  * so the values break ties.
  */
 function byPrecedence({ type }: Declaration): (a: Mark, b: Mark) => number {
+  // The higher score wins, so `min` negates its values. For both types, null loses to any value.
   const sign = type === 'max' ? 1 : -1
   const scoreOf = ({ value }: Mark): number =>
     value === null ? -Number.MAX_VALUE : sign * (timeOfDate(value) ?? Number(value))

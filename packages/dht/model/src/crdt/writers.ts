@@ -163,6 +163,8 @@ export class Writers {
    */
   addLast(actor: Actor, first: number, at: Millis, isAlone: boolean): Line {
     const database = databaseOf(actor)
+    // The write belongs to its database's latest period, unless that has rested for too long. It
+    // continues a line of its actor only if it has seen all of that line.
     const isOngoing = (lines: Line[]): boolean =>
       (lines[0] as Line).actor.endsWith(database) && at - endOf(lines) <= RESTING_MS
     const period = [...this.#periods.values()].findLast(isOngoing) ?? []
@@ -171,6 +173,8 @@ export class Writers {
 
     const line = { actor, first, since: period[0]?.since ?? at, from: at, to: at }
     this.adopt(line)
+    // Beside a sibling, lines are archived only if there are very many, because the archive could
+    // cover writes of the sibling that this state has not seen.
     if (isAlone || period.length > MOST_PERIODS) this.#archiveLines(period, database)
     this.#archivePeriods(at)
     this.#dropArchived()
@@ -200,6 +204,9 @@ export class Writers {
   /** Removes the lines that an archive covers. */
   #dropArchived(): void {
     for (const [id, lines] of this.#periods) {
+      // The archive of everybody takes a period as a whole, once it reaches to the period's end.
+      // Until then only the period's own archive takes lines. Either is extended back to the start
+      // of the lines that it takes.
       const isForgotten = this.#everybody !== undefined && endOf(lines) <= this.horizon
       const archive = isForgotten ? this.#everybody : lines.find(isArchive)
       if (archive === undefined) continue
@@ -225,6 +232,9 @@ export class Writers {
 
   /** Returns the test of whether this state has seen a write of the other state. */
   seen(other: Writers): (write: Write) => boolean {
+    // The lines of this state that could hold a write of the other state's line: the same line, or
+    // an archive that has taken it. If the other's line is an archive itself, any line that it
+    // stands for could.
     const holdersOf = (line: Line): Line[] => {
       if (isGlobalArchive(line)) return this.lines
       const period = this.#periods.get(periodOf(line))

@@ -31,12 +31,14 @@ export function verifySmallOrder(
   if (a === undefined || !Point.Fn.isValid(s)) return false
   const isWeak = a.isSmallOrder()
   if (!isWeak) {
-    // R would be a multiple of the key, and so could not have small order.
+    // Only R has small order here. With s = 0 it would have to be a multiple of the key, and so
+    // could not have small order.
     if (s === 0n) return false
     beforeSlowCheck?.()
   }
   const digest = createHash('sha512').update(r).update(key).update(data).digest()
   const h = Point.Fn.create(bytesToNumberLE(digest))
+  // Eight times a point of small order is the neutral point, so only h % 8 matters for such a key.
   const expected = Point.BASE.multiplyUnsafe(s).subtract(a.multiplyUnsafe(isWeak ? h % 8n : h))
   return equalBytes(expected.toBytes(), r)
 }

@@ -47,6 +47,7 @@ export function toLegacyTimers(timers: readonly Timer[]): readonly Timer[] {
     const { given, scheduled, failures = 1, ...rest } = timer
     const entry = given ? { ...rest, failures: 1 } : rest
     if (scheduled === undefined) return given ? entry : timer
+    // The timer has a retry. That gets a second entry if there is room, and is packed otherwise.
     if (retries.length + timers.length < TIMERS) {
       const due = Math.min(NEVER + timer.due, Number.MAX_SAFE_INTEGER)
       retries.push({ name: nameOfRetry(timer), due, on: timer.on, failures })

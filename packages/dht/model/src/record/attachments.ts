@@ -105,6 +105,7 @@ export class SortedChanges<Item extends { readonly value: Uint8Array | null }> {
     return this.#items.entries()
   }
 
+  /** Forgets the changes that pass the test. */
   drop(isDone: (item: Item) => boolean): void {
     this.#items.forEach((item, name, items) => void (isDone(item) && items.delete(name)))
     const isLeft = (name: string): boolean => this.#items.has(name)

@@ -29,7 +29,8 @@ export const CONTENT_DIGEST_BYTES = 8
  */
 export function contentDigest({ siblings }: Pick<ObjectRecord, 'siblings'>): Uint8Array {
   if (siblings.length === 0) return new Uint8Array(0)
-  // All replicas must compute the same digest, so it covers the versions as they are stored.
+  // All replicas must compute the same digest, so it covers the versions as they are stored, not
+  // as reconciled. Versions with the same content count once.
   const distinct = siblings.filter(
     (one) => siblings.findLast((other) => sameContent(one, other)) === one
   )

@@ -117,8 +117,9 @@ export function isPublicKey(text: unknown): text is string {
   return typeof text === 'string' && PUBLIC_KEY.test(text)
 }
 
-// The first 30 bytes of all encodings of the eight points of small order: y is 0, 1, p - 1, p, p +
-// 1, or that of a point of order 8.
+// Ed25519 has eight points of small order, for which a signature can be made without a secret.
+// This matches, in base64url, the first 30 bytes of all encodings of them. Their coordinate y is 0,
+// 1, p - 1, p, p + 1 (p is the curve's prime), or that of a point of order 8.
 const SMALL_ORDER =
   /^(?:A[AQ]A{38}|7[Pfv]_{38}|JuiVj8KyJ7BFw_SJ8u-Y8NXfrAXTxjM5sTgCiG1T|xxdqcD1N2E-6PAt2DRBnDyogU_osOczGTsf9d5Ks)/
 

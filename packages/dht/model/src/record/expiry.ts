@@ -46,6 +46,7 @@ export function withoutExpired(record: ObjectRecord, time: Millis): ObjectRecord
     const endedAt = unneededFrom(record, version)
     if (endedAt === undefined || endedAt > time) return version
     const { dot, born, owner, ownership, lineage, predecessors } = version
+    // The tombstone has the quorum that the object had, which a sibling may have changed.
     const kept = defined({
       quorum: reconciled[at]?.quorum,
       owner,
@@ -66,7 +67,10 @@ export function withoutExpired(record: ObjectRecord, time: Millis): ObjectRecord
   return { ...record, siblings }
 }
 
-/** Whether the version stands for a deletion, unlike the tombstone that `withoutExpired` leaves. */
+/**
+ * Whether the version stands for a deletion. The tombstone that `withoutExpired` leaves does not,
+ * and is recognized by its two equal times.
+ */
 export function isDeletion({ kind, writtenAt, expiresAt }: Sibling): boolean {
   return kind === 'tombstone' && expiresAt !== writtenAt
 }
@@ -85,6 +89,7 @@ export function revivableSince(record: ObjectRecord, time: Millis): Millis | und
   const times = record.siblings.flatMap((version) => {
     const hasEnded = (unneededFrom(record, version) ?? Number.POSITIVE_INFINITY) <= time
     if (!hasEnded || version.code === undefined) return []
+    // 0 means "at any time". An empty list leaves the version out.
     if (version.ownership !== undefined) return 0
     return isFirstVersion(version) ? [] : (creationTimeOf(version) ?? 0)
   })

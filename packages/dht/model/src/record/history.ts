@@ -298,12 +298,14 @@ export function withSettingsOf(version: Version, sources: readonly Version[]): H
     const timer = timerNamed(version, name)
     // If the timer exists, a concurrent change that cleared it has lost, and is left out. So all
     // changes that the history names for an existing timer have set it.
+    // The first change is exempt: it has given the timer its value.
     const isClearing = (change: Dot, at: number): boolean =>
       at > 0 &&
       sources.some((one) => !timerNamed(one, name) && includesDot(setOf(historyOf(one)), change))
     const latest = changes(setOf, (source) => timerNamed(source, name)?.due === timer?.due)
     const set =
       timer === undefined ? latest : latest.filter((change, at) => !isClearing(change, at))
+    // The version's record of ticks stays only if its timer still comes from a latest change.
     const before = timerHistoryOf(own, name)
     return isCurrent(before.set, set) ? { ...before, set } : { name, set }
   })
@@ -411,11 +413,17 @@ function nextState(
       : { state: before.state, ...defined({ upgradedFrom: before.upgradedFrom }) }
   // The code has changed. A concurrent version will run only the new code's onUpgrade. So whatever
   // the former code's onUpgrade has done now counts as an ordinary change.
+  // If the former code has no onUpgrade, `upgradedFrom` can stay.
   const earlier = base.code?.handlers.includes('onUpgrade') ? undefined : before.upgradedFrom
   if (isChanged) return { state: dot, upgradedFrom: earlier ?? before.state }
   return { state: before.state, ...defined({ upgradedFrom: earlier }) }
 }
 
+/**
+ * The histories of the new version's timers. A timer that the event has changed counts as set if a
+ * client's request has changed it, or if a handler has cleared it. Any other change, by a tick or a
+ * deploy, only advances it. An unchanged timer keeps its history.
+ */
 function nextTimers(
   version: Version,
   { version: base, clears = [] }: Basis,
@@ -462,6 +470,7 @@ export function advancedTimer(
 
 /** Whether `ahead` has the timer of `behind`, and has advanced it since. */
 export function isFurther(ahead: Version, behind: Version, name: string): boolean {
+  // Whether `version` continues the write that has last advanced the timer of `other`, if any.
   const follows = (version: Version, other: Version): boolean => {
     const { advanced } = timerHistoryOf(historyOf(other), name)
     return advanced === undefined || hasDot(historyOf(version).ancestors, advanced)

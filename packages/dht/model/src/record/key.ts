@@ -18,9 +18,11 @@ export function parseKey(text: unknown): Key {
   if (typeof text !== 'string') throw invalid(`a key is text, not ${typeof text}`)
   if (text.length === 0) throw invalid('a key has at least one character')
   if (
+    // A UTF-16 unit takes one to three bytes, so the length alone decides for most keys.
     text.length > KEY_BYTES ||
     (3 * text.length > KEY_BYTES && Buffer.byteLength(text) > KEY_BYTES)
   ) {
+    // A huge text is not measured only for the message.
     const counted = 4 * KEY_BYTES
     const bytes = text.length > counted ? `over ${counted}` : Buffer.byteLength(text)
     throw invalid(`the key has ${bytes} bytes; at most ${KEY_BYTES} are allowed`)

@@ -64,7 +64,7 @@ const DERIVATION = flagged({
 
 export const LINEAGE = flagged({ of: DOT, derived: optional(DERIVATION) })
 
-/** The parts of a version (record.ts) that decide. */
+/** The parts of a version (record.ts) that these rules read. */
 interface Version {
   readonly kind: 'value' | 'tombstone'
   readonly dot: Dot
@@ -139,8 +139,13 @@ export function lineageOfWrite(version: Version, parents: readonly Version[]): L
   return needsLineage(version) || parents.some(needsLineage) ? { of: version.dot } : undefined
 }
 
+/**
+ * Whether a node may derive versions from this one or its siblings: by a tick, by onMerge, or as it
+ * has done before.
+ */
 function needsLineage({ kind, lineage, timers, code }: Version): boolean {
-  // Without a lineage, the deletion would prove nothing.
+  // A tombstone with code and without a lineage would count as continuing any write (`isUnsure`),
+  // so the deletion would not drop the derived versions.
   if (kind === 'tombstone' && code !== undefined) return true
   return (lineage ?? timers) !== undefined || code?.handlers.includes('onMerge') === true
 }
@@ -201,6 +206,8 @@ export function yieldTo<V extends Version>(
   if (!versions.some(derivationOf) || siblings.some(isUnsure)) return versions
   const originals = siblings.flatMap((other) => [other.dot, originalOf(other)])
   const writes = siblings.flatMap((other) => [other.dot, ...writesOf(other)])
+  // The other record has superseded a dot if it knows it, but none of its versions is or continues
+  // it.
   const isGone = (dot: Dot, present: readonly Dot[]): boolean =>
     covers(context, dot) && !includesDot(present, dot)
   return versions

@@ -29,6 +29,8 @@ export function scheduleOf(versions: readonly Sibling[]): readonly ScheduledTime
   const all = versions.flatMap(
     (version) => version.timers?.map((timer) => ({ timer, version })) ?? []
   )
+  // `once` has the timers that run on each version. Those in `common` run on one version only: a
+  // repeating one on the last, and a replica's one-shot timer on that in which it is due first.
   const isOwn = ({ timer }: ScheduledTimer): boolean =>
     timer.every === undefined && timer.on === 'primary'
   const once = all.filter(isOwn)
@@ -119,6 +121,7 @@ export function dueTimesOf(
 ): DueTimes {
   if (!siblings.some(({ timers }) => timers !== undefined)) return NONE
   const values = siblings.filter(({ kind }) => kind === 'value')
+  // A replica notes in its local state which ticks it has run itself.
   const ticksRun = unpackTicks(
     values.map(({ born }) => born),
     local

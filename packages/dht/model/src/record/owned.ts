@@ -94,6 +94,7 @@ function layoutOf(entries: readonly SignedEntry[], earlier: readonly SignedEntry
   const old = layouts.get(earlier)
   const offsets = new Uint32Array(entries.length + 1)
   const pieces: Uint8Array[] = []
+  // `at` goes through `entries`, and `from` through `earlier`. Both lists are sorted alike.
   let from = 0
   for (let at = 0; at < entries.length;) {
     const entry = entries[at]!
@@ -105,6 +106,8 @@ function layoutOf(entries: readonly SignedEntry[], earlier: readonly SignedEntry
       at++
       continue
     }
+    // Both lists have this entry. Copy the whole run of shared entries that begins with it. The
+    // offsets do not count the head of the encoded list, so that is skipped.
     const start = old.offsets[from]!
     const shift = offsets[at]! - start
     while (at < entries.length && earlier[from] === entries[at])
@@ -139,6 +142,7 @@ export function bytesOfGuests({ born, owner, state }: Sibling): number {
   )
 }
 
+/** The size of the state, minus the size that it would have with only the members' entries. */
 function bytesOfGuestsIn(key: Key, entries: readonly SignedEntry[], state: EncodedValue): number {
   const signed = signedKey(key)
   const rules = rulesOf(entries)

@@ -7,8 +7,9 @@
 //
 //   - It is not among the `keep` latest entries.
 //   - It is older than the latest entry by more than the grace time. (For entries beyond the
-//     VECTOR_LATEST latest ones, the age does not matter.) A vote between objects that the record
-//     still has (seniority.ts) does not age.
+//     VECTOR_LATEST latest ones, the age does not matter.) Some entries are votes on which of
+//     two objects under one key is the older (seniority.ts). They do not age while the record has
+//     both objects.
 //   - The record has no version of its actor.
 //
 // Only the record decides, so replicas with the same record remove the same entries.

@@ -74,6 +74,8 @@ function currentIn(versions: Versions, changesOf: (history: History) => Changes)
 export function shareSettings(versions: Versions): Versions {
   const withCode = changeFamilies(versions, familiesOf, shareCode)
   return changeFamilies(withCode, undeletedFamiliesOf, (family) => {
+    // `lasting` decide the lifetime, and `donors` the quorum. If several sides have changed the
+    // state, those `writers` count for the lifetime too, and every version takes the longest.
     const [writers, lasting] = [writersAmong(family), donorsOf(family, 'lifetime')]
     const donors = donorsOf(family, 'quorum')
     const members = family.map((version) => {
@@ -85,6 +87,7 @@ export function shareSettings(versions: Versions): Versions {
   })
 }
 
+/** The versions in their order, after `change` has been applied to each family of two or more. */
 function changeFamilies(
   versions: Versions,
   group: (versions: Versions) => Versions[],
@@ -167,6 +170,8 @@ function timerAmong(versions: Versions, name: string): MergedTimer {
   const current = currentIn(versions, (history) => timerHistoryOf(history, name).set)
   const hasSkipped = (version: Sibling, other: Sibling): boolean =>
     hasRunWithout(version, other, name)
+  // A tick does not count if it has run without a write of a side on which the timer still waits.
+  // The timer has to run again for that write, so the waiting side decides.
   const kept = current.filter(
     (version) =>
       !current.some((other) => isFurther(version, other, name) && hasSkipped(version, other))
@@ -174,11 +179,14 @@ function timerAmong(versions: Versions, name: string): MergedTimer {
   const furthest = kept.filter((version) => !kept.some((other) => isFurther(other, version, name)))
   const merged = (from: Versions) =>
     mergeTimers(from.flatMap(timersOf).filter((one) => one.name === name))[0]
-  // A side may have set the timer again before it ran.
+  // If the timer has ended in all of `furthest`, there are two more reasons to keep it. First, it
+  // still waits on a side whose write all those ticks have missed. That side need not be among
+  // `current`: another may have set the timer again, and then run it.
   const skipped = versions.filter((other) =>
     furthest.every((version) => hasSkipped(version, other))
   )
-  // A clearing may have seen only one of the settings that an earlier merge has joined.
+  // Second, an earlier merge has joined several writes that set the timer, and the write that
+  // cleared it has not seen them all.
   const setOf = (history: History): Changes => timerHistoryOf(history, name).set
   const latest = latestChanges(versions.map(historyOf), setOf)
   const unseen = versions.filter(
@@ -250,6 +258,9 @@ export function withCodeOf(version: Sibling, donor: Sibling): Sibling {
  */
 export function successorsAmong(versions: Versions): ReadonlyMap<Sibling, Sibling> {
   if (versions.every(({ code }) => code?.hash === versions[0]?.code?.hash)) return NO_SUCCESSORS
+  // First, within each family: the version whose code each member should have. That is the member
+  // itself unless its code was overwritten. Otherwise a current one, preferably with the same
+  // source.
   const deployed = new Map<Sibling, Sibling>()
   for (const family of familiesOf(versions)) {
     const current = currentIn(family, ({ code }) => code)
@@ -261,6 +272,8 @@ export function successorsAmong(versions: Versions): ReadonlyMap<Sibling, Siblin
       )
     }
   }
+  // Then, across families: the creator's latest signed deploy beats that, and so does an upgrade
+  // that is still pending.
   const owned = [...deployed.values()].filter(({ code }) => code?.handlers.includes(OWNED_MARK))
   const successors = new Map<Sibling, Sibling>()
   for (const [version, latest] of deployed) {
@@ -346,6 +359,8 @@ export interface StateGroup {
  */
 export function groupByState(versions: Versions): StateGroup[] {
   const groups = new Map(versions.map((version) => [version, [version]]))
+  // Each version begins as the host of its own group. For each of these tests in turn, a group
+  // joins the last other group whose host contains its state.
   for (const contains of [continuesState, continuesUpgrade, sameContent])
     for (const [version, members] of groups) {
       const takes = ([host, own]: [Sibling, Versions]): boolean =>
@@ -391,6 +406,8 @@ export function combine(group: StateGroup, merged?: Uint8Array): Sibling {
   version = withTimers(version, timers)
   const history = combinedHistory(version, group, merged !== undefined)
   if (merged === undefined) return { ...version, history }
+  // The merged state comes from the requests of all members. Their digests are sorted, so that
+  // every node computes the same one.
   const [first, ...others] = [...new Set(members.map(({ requests }) => requests))].sort()
   const requests = others.length === 0 ? first : digestOfRequests([first, ...others])
   return { ...version, ...defined({ requests }), state: merged, history }
@@ -413,6 +430,7 @@ function combinedHistory(
       (one) => timerHistoryOf(historyOf(one), name).advanced ?? []
     )
     if (first === undefined) return setting
+    // If different ticks have advanced the timer, the write that stores the merge stands for them.
     const advanced = rest.every((other) => sameDot(other, first)) ? first : UNSTORED
     return advancedTimer(setting, advanced, timer)
   })

@@ -378,6 +378,7 @@ function withHistory(version: Sibling, { basis, derived }: Edit): Sibling {
 function withSeal(version: Sibling, others: readonly Sibling[]): Sibling {
   if (!hasCrdtFields(version)) return version
   const { actor, counter } = version.dot
+  // The unbroken run of this actor's writes that the version continues, which ends with its own.
   const seen = historyOf(version).ancestors.find(
     (range) => range.actor === actor && range.last === counter
   )

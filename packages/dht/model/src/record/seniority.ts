@@ -57,6 +57,7 @@ function incarnationsOf(versions: readonly Version[]): Set<string> {
   return new Set(versions.map(({ born }) => born))
 }
 
+/** The start of the actor of each vote for `senior` and against `junior`. */
 function ballot(senior: string, junior: string): string {
   return PREFIX + sha256(`${senior} before ${junior}`).slice(0, 8)
 }

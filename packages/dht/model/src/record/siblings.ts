@@ -128,6 +128,7 @@ export function divideByCode(
   const bare = record.siblings.filter(
     ({ kind, code }) => kind === 'tombstone' && code === undefined
   )
+  // Whether counting the tombstones without code changes which deploy is the latest.
   const isGone = (version: Sibling): boolean =>
     version.ownership !== undefined &&
     latestOwnership([...all, ...bare], version)?.signature !==
@@ -200,6 +201,8 @@ export function needsMerge(record: ObjectRecord, now: number): boolean {
   const { current, replaced } = dividedAt(record, now)
   if (replaced.some(({ version, successor }) => !hasFailedUpgrade(version, successor))) return true
   const groups = groupByState(current)
+  // Related versions that count as one are still worth a write if any of them is stored with
+  // another state or other settings than their combination has.
   const isStoredApart = (group: StateGroup): boolean => {
     const relatives = group.members.filter((member) => areRelated(member, group.host))
     if (relatives.length < 2) return false

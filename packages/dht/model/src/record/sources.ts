@@ -56,6 +56,7 @@ function mapCode(record: ObjectRecord, change: (code: Code) => Code): ObjectReco
 
 /** The capacity of a SourceCache: all sources of the largest record fit. */
 const CACHED_CHARACTERS = 16 * 1024 * 1024
+/** What an entry counts for besides its source, so that short sources are bounded too. */
 const ENTRY_CHARACTERS = 256
 
 /** An LRU cache of sources by their hashes, bounded by their total length. */

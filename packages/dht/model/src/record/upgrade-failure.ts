@@ -27,7 +27,7 @@ export interface StoredUpgradeFailure {
 
 export const STORED_UPGRADE_FAILURE = struct({ of: hex(64), failure: UPGRADE_FAILURE })
 
-/** In place of an error code: the upgrade has yet to run. */
+/** In place of an error code: the upgrade has yet to run. Only `awaiting` writes it. */
 const NOT_TRIED = 'NOT_TRIED'
 
 interface Version {

@@ -128,6 +128,7 @@ export function isHeaderList(given: unknown): given is HeaderList {
 
 /** The size of the headers as HTTP/1.1 writes them. */
 export function sizeOfHeaders(headers: HeaderList): number {
+  // Each header has four more bytes: the colon, the space and the line break (CR LF).
   return headers.reduce((sum, [name, value]) => sum + name.length + value.length + 4, 0)
 }
 

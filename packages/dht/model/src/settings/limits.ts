@@ -260,6 +260,6 @@ export const COORDINATE_MS = 10_000
 
 /**
  * A recovery or an import raises revisions to the wall-clock time times this rate
- * (ordered/order/src/groups/local-groups.ts). No group counts as fast.
+ * (ordered/order/src/groups/local-groups.ts). No group's revisions grow that fast.
  */
 export const REVISIONS_PER_MS = 2 ** 16 / 1_000

@@ -89,6 +89,7 @@ export function indexEnd(n: number, region: Region): Uint8Array {
   const view = new DataView(bytes.buffer)
   const end = regionStart(region) + 2 ** (32 - regionBits(region))
   view.setUint32(1, end)
+  // The last region ends where the position wraps to 0, which is the start of the next `n`.
   if (end === 2 ** 32) view.setUint8(0, n + 1)
   return bytes
 }

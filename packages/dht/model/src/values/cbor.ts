@@ -43,11 +43,15 @@ const FLOAT = new DataView(new ArrayBuffer(4))
  * subnormal ones, only powers of two are written this way, and stored checksums depend on that.
  */
 export function halfBits(single: number): number | undefined {
+  // A single float has a sign, 8 bits of exponent (plus 127) and 23 of mantissa. A half float has a
+  // sign, 5 bits of exponent (plus 15) and 10 of mantissa.
   FLOAT.setFloat32(0, single)
   const bits = FLOAT.getInt32(0)
   const sign = (bits >>> 31) << 15
   const exponent = ((bits >>> 23) & 0xff) - 127
   const mantissa = bits & 0x7fffff
+  // The cases in order: zero, infinity, out of range, subnormal, and normal. A normal number fits
+  // if the last 13 bits of its mantissa are zeros.
   if (bits << 1 === 0) return sign
   if (exponent === 128) return sign | 0x7c00
   if (exponent < -24 || exponent > 15) return undefined

@@ -187,6 +187,7 @@ class Writer {
   /** @param isMap whether numbers may be names */
   #object(depth: number, isMap: boolean): void {
     const count = this.#count(MAJOR.map, depth)
+    // An object that looks like a form such as `$bytes` is wrapped in `$object` (json-format.ts).
     const isWrapped = count === 1 && isFormName(this.#nameThatBegins(DOLLAR))
     if (isWrapped) this.#literal(OPENING.object)
     this.#byte(OPEN_OBJECT)
@@ -248,8 +249,11 @@ class Writer {
   }
 
   /**
-   * `toISOString` takes ten times as long. The calendar is computed in eras of 400 years, with
-   * years that begin in March.
+   * Writes a Date as `toISOString` would, which takes ten times as long. This is Howard Hinnant's
+   * algorithm `civil_from_days`. It counts in eras of 400 years (146,097 days), with years that
+   * begin in March, so that a leap day comes last. 1970 begins 719,468 days after March 1 of the
+   * year 0. A leap day is added after 1,460 days and left out after 36,524, and five months from
+   * March on have 153 days.
    */
   #date(): void {
     const time = new Date(timeAt(this.#number())).getTime()

@@ -55,6 +55,7 @@ export function encodeList(count: number, pieces: readonly Uint8Array[]): Uint8A
   return bytes
 }
 
+/** A shortcut for a value that is only bytes: it is copied once, and not through `target`. */
 function encodeBytes(value: Uint8Array): Uint8Array {
   const { length } = value
   const head = length < 24 ? 1 : length < 0x100 ? 2 : length < 0x10000 ? 3 : 5
@@ -100,6 +101,7 @@ function writeByte(byte: number): true {
 function writeHead(major: number, argument: number): true {
   const first = major << 5
   if (argument < 24) return writeByte(first | argument)
+  // The argument follows the first byte in 2 ** size bytes (cbor.ts).
   const size = argument < 0x100 ? 0 : argument < 0x10000 ? 1 : argument < TWO_TO_32 ? 2 : 3
   writeByte(first | (24 + size))
   if (size === 3) writeWord(argument / TWO_TO_32, 4)
@@ -123,6 +125,7 @@ function writeNumber(value: number): true {
       writeByte(SIMPLE.double) && writeWord(FLOAT.getInt32(0), 4) && writeWord(FLOAT.getInt32(4), 4)
     )
   }
+  // 0x7e00 is NaN as a half float.
   const half = Number.isNaN(value) ? 0x7e00 : halfBits(value)
   if (half !== undefined) return writeByte(SIMPLE.half) && writeWord(half, 2)
   FLOAT.setFloat32(0, value)
@@ -133,11 +136,13 @@ function writeBigint(value: bigint): true {
   writeHead(MAJOR.tag, value < 0n ? CBOR_TAG.negativeBigint : CBOR_TAG.bigint)
   const hex = (value < 0n ? -1n - value : value).toString(16)
   writeHead(MAJOR.bytes, Math.ceil(hex.length / 2))
+  // Two digits make a byte. If their number is odd, the first byte has only one.
   for (let end = 2 - (hex.length % 2); end <= hex.length; end += 2)
     writeByte((end < 2 ? 0 : digitAt(hex, end - 2) << 4) | digitAt(hex, end - 1))
   return true
 }
 
+/** The value of a hexadecimal digit in lower case. */
 function digitAt(hex: string, index: number): number {
   const code = hex.charCodeAt(index)
   return code - (code < 0x61 ? 0x30 : 0x57)
@@ -211,7 +216,8 @@ function writeObject(value: object, level: number): boolean {
     count++
   }
   if (count === names.length) return true
-  // The head of a lower count may be shorter.
+  // Some properties were left out, so the head is written again with the lower count. That head
+  // may be shorter, and the body then moves up.
   const end = writeAt
   writeAt = head
   writeHead(MAJOR.map, count)

@@ -57,6 +57,8 @@ export class FieldReader {
     for (let at = 0; at < names.length; at++) places.push(0, 0)
     if ((state[0] as number) >> 5 !== MAJOR.map) return places
     for (let at = afterHead(state, 0), missing = names.length; missing > 0 && at < state.length;) {
+      // For each property: its name's text begins at `text`, its value at `start`, and the next
+      // property at `at`.
       const text = afterHead(state, at)
       const start = afterItem(state, at)
       at = afterItem(state, start)

@@ -90,6 +90,7 @@ export function startOfProperty(text: string, name: string, most: number): numbe
     const start = text.indexOf('"', at)
     if (start < 0) return undefined
     at = endOfString(text, start) + 1
+    // The name is between its two quotes.
     const isWanted = at - start === name.length + 2 && text.startsWith(name, start + 1)
     while (text.charCodeAt(at) <= SPACE) at++
     if (text.charCodeAt(at++) !== COLON) return undefined

@@ -35,13 +35,17 @@ export function checkValueText(text: string, what: string): void {
   throw new ModelError('VALUE_TOO_LARGE', message, { used: values, allowed: PLAIN_VALUE_BYTES })
 }
 
-/** An upper bound for the JSON values that take no byte when they are encoded. */
+/**
+ * An upper bound for the JSON values that take no byte when they are encoded: the wrappers of the
+ * forms. `{"$bytes": …}` has one, its object. `{"$object": ["Set", …]}` has three: the object, the
+ * array and the name of the type.
+ */
 function wrappersIn(text: string): number {
   let wrappers = 0
   for (const [, type] of text.matchAll(FORM)) {
     if (type === undefined) wrappers += 1
     // The array around each pair of a Map takes no byte either. A key of two or more bytes makes up
-    // for that, and a Map has fewer than 60 keys of one byte.
+    // for that, and a Map has fewer than 60 keys of one byte. So 64 is enough for any Map.
     else wrappers += type === 'Map' ? 64 : 3
   }
   return wrappers

@@ -122,17 +122,21 @@ function checkNumber(written: string, what: string, fractions: Fractions): void 
       `${prefix} is larger than JSON numbers can be here; write {"$bigint": "…"} with all its digits`
     )
   if (/^-?\d{16,}$/.test(written)) {
-    // An id of 64 bits, for example, would change.
+    // A long integer passes only if the double has the same digits. Most ids of 64 bits do not.
     if (digitsOf(written) === digitsOf(number.toExponential().replace(/\.|e.*/g, ''))) return
     throw invalid(`${prefix} would become ${number}; write {"$bigint": "${written}"}`)
   }
+  // The text has a digit other than 0, but is too small for a double, such as 1e-400.
   if (number === 0 && /^[^e]*[1-9]/i.test(written))
     throw invalid(`${prefix} would become 0; write it as text`)
   if (fractions === 'exact' && isRounded(written, number))
     throw invalid(`${prefix} would become ${number}; write it as text`)
 }
 
-/** Many programs print a double with 17 digits, so 0.10000000000000001 stands for 0.1. */
+/**
+ * Whether the text has other digits than the double, in its shortest form and with 17 digits. Many
+ * programs print those 17, so 0.10000000000000001 stands for 0.1.
+ */
 function isRounded(written: string, number: number): boolean {
   const significant = (text: string) => digitsOf(text.replace(/^[-0.]+|\.|e.*/gi, ''))
   return ![number.toExponential(), number.toExponential(16)]
@@ -162,6 +166,7 @@ const CAUSES: readonly (readonly [sign: RegExp, cause: string])[] = [
   ]
 ]
 
+/** The likely mistake in a text that is not JSON. The contents of its strings are ignored. */
 function causeOf(text: string): string | undefined {
   if (text.trim() === '') return 'it is empty'
   const outside: string[] = []

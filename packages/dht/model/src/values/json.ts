@@ -116,6 +116,8 @@ export function boxedFromJson(json: unknown): Value {
 export function encodeJson(json: unknown, what: string, max: number): EncodedValue {
   const short = new Map<unknown, Uint8Array>()
   const isShort = (text: unknown) => typeof text === 'string' && text.length <= 4
+  // Keys of a Map or a Set are compared by identity, so shared byte arrays would count as repeats.
+  // Each such key therefore gets a box of its own (collections.ts).
   const distinct = (item: Value) =>
     item instanceof Uint8Array ? (new BoxedBytes(item) as never) : item
   const value = readJson(json, {
@@ -176,7 +178,8 @@ function bytesOf(text: unknown): Uint8Array {
     const { buffer, byteOffset, length } = Buffer.from(text, 'base64')
     const bytes = unshared(new Uint8Array(buffer, byteOffset, length))
     const padding = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0
-    // The decoder skips characters that are not base64, but accepts the two of base64url.
+    // The decoder skips characters that are not base64, which makes the result too short. It
+    // accepts the two characters of base64url, so those need a test of their own.
     if (
       bytes.length === (text.length / 4) * 3 - padding &&
       !text.includes('-') &&

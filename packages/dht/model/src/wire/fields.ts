@@ -36,7 +36,8 @@ const UNKNOWN_BYTES = 4_096
 const END = 0
 const scratch = new Writer()
 
-// Inside the loop over all fields, the closure would cost an allocation even for absent ones.
+// This is a function of its own because of its closure. Inside the loop over all fields, that
+// would cost an allocation even for absent ones.
 function writeField(
   to: Writer,
   { tag, isRequired, codec }: Field<unknown>,

@@ -84,6 +84,7 @@ export class Reader {
 
   /** Text of at most this many characters. */
   text(name: string, max: number): string {
+    // A UTF-16 unit takes at most three bytes.
     const text = this.cached(TEXTS, name, 3 * max)
     if (text.length <= max) return text
     throw new WireError(`${name} has ${text.length} characters; at most ${max} are allowed`)
@@ -92,8 +93,8 @@ export class Reader {
   /** Text of at most this many UTF-8 bytes. */
   utf8(name: string, max: number): string {
     const text = this.cached(TEXTS, name, max)
-    // Each malformed byte becomes a character of three bytes. Another node has to be able to read
-    // the text when this one passes it on.
+    // Each malformed byte becomes U+FFFD, which takes three bytes. A text that thereby exceeds the
+    // limit is refused, because another node could not read it when this one passes it on.
     if (3 * text.length <= max || Buffer.byteLength(text) <= max) return text
     throw new WireError(`${name} is not UTF-8`)
   }

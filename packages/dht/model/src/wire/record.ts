@@ -63,6 +63,7 @@ export function writeRecord(to: Writer, { context, times, siblings }: ObjectReco
 
 /** The record that has only this version, without its code, and knows of no other. */
 export function writeSoleVersion(to: Writer, version: Sibling): void {
+  // As in `writeRecord`: one entry, which is the dot and no time, and then one sibling.
   to.varint(1)
   writeDot(to, version.dot)
   to.varint(0)

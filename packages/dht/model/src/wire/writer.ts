@@ -147,7 +147,8 @@ export class Writer {
     this.#at = this.#slab.writeDoubleBE(value, this.#at)
   }
 
-  // For a short text this loop is faster than a call of Node's native functions.
+  // Writes a short text with its length, unless it has other characters than ASCII. Returns whether
+  // it has written it. This loop is faster than a call of Node's native functions.
   #ascii(text: string): boolean {
     const { length } = text
     const slab = this.#slab
