@@ -171,6 +171,7 @@ export function peerAddresses(named: readonly unknown[]): Multiaddr[] {
     if (typeof one === 'string')
       return one.length > ADDRESS_CHARACTERS ? [] : (usableText(one) ?? [])
     try {
+      // Bytes and multiaddrs are checked as text, and have to read back as the same address.
       const given =
         one instanceof Uint8Array && one.length <= ADDRESS_CHARACTERS ? multiaddr(one) : one
       return isMultiaddr(given)
@@ -192,6 +193,8 @@ export const UDP_VARINT = 0x9102
  */
 export function peerAddressText(bytes: Uint8Array): string | undefined {
   const wordAt = (at: number): number => 256 * bytes[at]! + bytes[at + 1]!
+  // The bytes are: the code of /ip4 (1) · the address (4) · the code of /tcp (1) or /udp (2) · the
+  // port (2).
   const isTcp = bytes.length === 8 && bytes[5] === CODE_TCP
   const isUdp = bytes.length === 9 && wordAt(5) === UDP_VARINT
   if (bytes[0] !== CODE_IP4 || !(isTcp || isUdp)) return peerAddresses([bytes])[0]?.toString()

@@ -178,6 +178,8 @@ export async function createLibp2pNetwork(
   const services = new ProgramServices(options.services)
   const directory = new Directory()
   const lan = new Lan(steadyMs)
+  // The host needs callbacks into `reachability` and `network`, which both need the host. So the
+  // callbacks name variables that are set further down.
   let reachability: Reachability | undefined
   const host = await createHost({
     privateKey,
@@ -329,6 +331,7 @@ class Libp2pNetwork implements Network {
     })
     noteProgramStreams(host, confirmWrites)
     const { dht } = host.services
+    // Without a required secret, the routing table limits the nodes of each address range.
     // Nodes that have proved the secret are trusted, however many of them share an address range.
     const isOpen = (cluster?.secrets ?? []).length === 0 || cluster?.secretOptional === true
     const bound = isOpen ? new RangeBound(this.self, () => reachability.addresses) : undefined
@@ -369,6 +372,7 @@ class Libp2pNetwork implements Network {
     const pauses: Pauses = new Pauses({
       addressesOf: (peer) => this.#roster.get(peer)?.addresses ?? [],
       onPaused: (peer) => {
+        // A peer counts as paused only if none of its connections works.
         if (!host.getConnections(parsedPeerId(peer)).every((one) => pauses.has(one))) return
         this.#changed()
         this.#presence.paused(peer)
@@ -501,6 +505,7 @@ class Libp2pNetwork implements Network {
         onGrown: () => this.#udp.openLoopback(),
         credentials: () => this.#access.credentials,
         asHome: () => {
+          // Only a visiting node or a newcomer claims a `role`.
           const claim = this.#role.claimFor(this.self)
           return claim.role
             ? undefined
@@ -655,6 +660,7 @@ class Libp2pNetwork implements Network {
     this.#firstJoin = resolve
     const { joinTimeoutMs, dialTimeoutMs } = this.#tuning
     const late = setTimeout(() => {
+      // With a shorter wait, the first dials may still be in progress.
       if (joinTimeoutMs >= dialTimeoutMs) this.#presence.reportUnanswered()
       resolve()
     }, joinTimeoutMs)
@@ -780,6 +786,7 @@ class Libp2pNetwork implements Network {
   neighbours(): Neighbour[] {
     return [...this.#roster.homes()].map(({ id, position }) => {
       const {
+        // The default is for this node itself, which has no entry in the roster.
         machine = machineOf(this.#reachability.directAddresses()),
         metAs,
         isOnlySighted

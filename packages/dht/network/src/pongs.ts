@@ -10,6 +10,7 @@ const MAX_UNSENT = 16
 
 export function answerPings(socket: WebSocket): void {
   let unsent = 0
+  /** The data of the latest ping that had to wait, because MAX_UNSENT pongs were unsent. */
   let latest: Buffer | undefined
   const answer = (data: Buffer): void => {
     // A copy, because the data is a slice of all the bytes that were read with it.

@@ -102,7 +102,8 @@ export async function listenUdp(
 ): Promise<UdpListener> {
   const guardedOptions = { ...options, onFault: guarded(options.onFault) }
   const at = { ip: isIP(ip) === 0 ? (await lookup(ip, 4)).address : ip, port }
-  // This socket is exclusive, so it fails if another process has the port.
+  // This socket does not share its port, so it fails if another process has that. On a wildcard
+  // address it is only that test, and is replaced by sockets that share the port.
   let listener = await openSocket(at, received, guardedOptions)
   if (listener.local.ip === '0.0.0.0' || listener.local.ip === '::') {
     await listener.close()

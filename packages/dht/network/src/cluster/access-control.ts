@@ -124,6 +124,8 @@ export class AccessControl {
     this.#host.use(async (stream, connection, next) => {
       if (!this.#mustWait(stream)) return next(stream, connection)
       const admitted = this.#pauseUntilAdmitted(stream, connection)
+      // A stream with early data is handed on at once, so that it can be written to. It stays
+      // paused for reading until the peer is admitted.
       if (this.#carriesEarlyData(stream, connection))
         admitted.catch((error: Error) => stream.abort(error))
       else await admitted
@@ -207,6 +209,7 @@ export class AccessControl {
       this.#handshakes.initiateEarly(peer, stream, exchange)
     const isEarly = peer.allowsEarlyData && !peer.hasHandshake
     const introduced = await this.#introductions.begin(connection, isEarly ? greet : undefined)
+    // The dialler's handshake continues on this stream, unless it has begun there already.
     if (connection.direction === 'outbound' && !isEarly) peer.introduced = introduced
     if (introduced !== undefined) this.#noteAddresses(introduced.told)
     return introduced

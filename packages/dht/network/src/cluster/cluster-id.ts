@@ -125,6 +125,9 @@ export class ClusterId {
     )
   }
 
+  // The candidate generates the id once it has dialled all bootstrap nodes, all its peers have
+  // greeted, and none has reported for EXPECT_ID_MS that it waits too. Any node does when the wait
+  // is overdue.
   #isTimeToGenerate(since: number, hasTriedAll: () => boolean): boolean {
     const { self, peers, tuning } = this.#parts
     const now = steadyMs()
@@ -155,6 +158,7 @@ export class ClusterId {
     const own = ownGreeting()
     if (!isSameCluster(own, other)) return
     if (hasOutdatedId(own, other)) return this.adopt(peer, other)
+    // The id stays. The peer shows that it is shared, and may know which node has generated it.
     const learnedMaker = maker === undefined && id === other.id ? this.#makerIn(other) : undefined
     if (!isShared || learnedMaker !== undefined)
       this.#replace({ ...this.#stored, ...defined({ maker: learnedMaker }), isShared: true })

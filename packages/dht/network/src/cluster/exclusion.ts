@@ -76,6 +76,7 @@ export class Exclusion {
     if (vote === undefined) return undefined
     const wasAbstaining = vote.abstains
     vote.count(this.#votes(), !role.isVisitor)
+    // The peers learn from a new greeting that this node's quorum counts now.
     const hasBegunToVote = wasAbstaining && !vote.abstains
     if (hasBegunToVote && !isStopped()) repeatHandshakes(({ verdict }) => verdict === 'admitted')
     return vote.outvotedBy

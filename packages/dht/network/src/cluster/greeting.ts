@@ -189,6 +189,10 @@ export function hasOutdatedId(own: Greeting, other: Greeting): boolean {
   return !own.former.includes(otherId) || otherId < ownId
 }
 
+/**
+ * For nodes of two clusters: whether this one takes the peer's id. A node without an id does.
+ * Otherwise the one that is free does, and if both are, the smaller id wins.
+ */
 function shouldAdoptId(own: Greeting, other: Greeting): boolean {
   if (own.id === undefined || other.id === undefined) return own.id === undefined
   return isFreeFor(own, other) && (!isFreeFor(other, own) || other.id < own.id)
@@ -204,6 +208,7 @@ function isFreeFor(node: Greeting, peer: Greeting): boolean {
   )
 }
 
+/** Whether `node` has no secret, although `other` requires one. */
 function lacksSecret(node: Greeting, other: Greeting): boolean {
   return node.secret === undefined && other.secret === 'required'
 }

@@ -79,7 +79,9 @@ export class Introductions {
    * @param onSent called when a dialler has sent its own introduction
    */
   async begin(connection: Connection, onSent?: OnSent): Promise<Introduced | undefined> {
+    // Halley's protocols do not run on a connection that a circuit relay limits.
     if (connection.limits !== undefined) return undefined
+    // The dialler opens the stream. The other end waits until `accept` has handled it.
     if (connection.direction === 'inbound') {
       if (!this.#awaited.has(connection)) this.#awaited.set(connection, Promise.withResolvers())
       const { promise, resolve } = this.#awaited.get(connection)!
@@ -136,6 +138,7 @@ export class Introductions {
       onSent?.(stream, exchange)
       await acceptance(stream)
       const other = await exchange.receive(readIntroduction)
+      // If identify runs as well, it stores and announces what the peer tells.
       if (hasMore || other.hasMore)
         return {
           stream,

@@ -77,6 +77,7 @@ export class OwnGreeting {
     const addresses = [peer.connection.remoteAddr.toString(), ...peer.addresses]
     if (!other.isExposed && addresses.every(exposure.isConfined)) return
     this.#isExposed = true
+    // With xor placement the network now counts as open, which changes the vote on the quorum.
     if (this.#parts.vote !== undefined) this.#parts.vote.isOpen = placement === 'xor'
     exposure.onExposed(peer.description)
     this.#parts.repeatHandshakes(

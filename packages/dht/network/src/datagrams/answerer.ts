@@ -61,6 +61,7 @@ export class Answerer {
     const terms = { prologue, staticKey: this.#staticKey }
     const message = withoutHeader(terms, packet)
     if (message === undefined || this.#answered.peek(nameOf(message))) return undefined
+    // Each key that is tried costs a key exchange, and so counts against the rate limits.
     for (const psk of psks) {
       if (!this.#admits(from, now)) break
       const question = unlessThrown(() =>
@@ -68,6 +69,8 @@ export class Answerer {
       )
       if (question === undefined) continue
       this.#answered.set(nameOf(message), true)
+      // A test question asks for the piece MAX_PIECES (asker.ts), and gets an answer without a
+      // report.
       const { piece, position } = decodeQuestion(question.payload)
       return question.writeAnswer(
         encodeAnswer(piece < MAX_PIECES ? this.#report(position) : undefined, piece)

@@ -100,6 +100,7 @@ export class Asker {
     let credit = 0
     const missing = (): number[] => [...Array(pieces).keys()].filter((piece) => !answers[piece])
     const send = (piece: number): void => {
+      // A test asks for a piece that no report has, so the node need not compose one.
       const question =
         position === undefined
           ? { piece: MAX_PIECES, position: new Uint8Array() }

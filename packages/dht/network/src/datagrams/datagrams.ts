@@ -161,6 +161,7 @@ export class Datagrams {
     if (ip === undefined || listener === undefined || !isDirect(connection))
       return presence.answersAt(id, undefined)
     const address = `/ip${isIPv6(ip) ? 6 : 4}/${ip}/udp/${listener.port}`
+    // After a change of addresses, the new one is only recorded. `#retest` will try it.
     if (this.#testedAt.has(connection)) return void this.#testedAt.set(connection, address)
     this.#testedAt.set(connection, address)
     if (roster.hasSelf && !this.#isLeftToProgram(address)) this.#lastQuestion.peersSince++
@@ -180,11 +181,15 @@ export class Datagrams {
     request: Pick<Exchange, 'signal' | 'onOverdue'>
   ): Promise<NodeId[] | undefined> {
     const { host, presence, named, roster, cluster } = this.#init
+    // A lost node is not asked by datagram (`maySight`). A connected one is asked only at the
+    // address that the roster has for it, and any other also where third nodes have named it.
     const known = roster.get(id)
     if (!known?.connected && !presence.maySight(id)) return undefined
     const address =
       known?.udpAddress ?? (known?.connected ? undefined : named.udpAddressOf(parsedPeerId(id)))
     if (address === undefined) return undefined
+    // The node counts as unanswered until its answer is there. If none comes, its port is tested
+    // again.
     this.#unanswered.set(id, true)
     const answers = await this.#exchange(id, address, {
       ...request,

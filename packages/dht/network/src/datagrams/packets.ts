@@ -78,7 +78,7 @@ export function withoutHeader(
   return headerOf(terms, message).equals(packet.subarray(0, HEADER_BYTES)) ? message : undefined
 }
 
-/** A name for a question's message, by which a repetition is recognized. */
+/** The first 8 bytes of a question's ephemeral key, by which a replay is recognized. */
 export function nameOf(message: Uint8Array): string {
   return String.fromCharCode(...message.subarray(0, KEY_BYTES / 4))
 }
@@ -103,6 +103,7 @@ export function encodeAnswer(report: Report | undefined, piece: number): Buffer 
   writer.bytes(report.nearest)
   const whole = deflateRawSync(writer.copied(), SMALL)
   if (whole.length > MAX_PIECES * PIECE_BYTES) return answer
+  // The inner call writes the number of pieces, and returns the offset behind it.
   answer.writeUInt32BE(crc32(whole), answer.writeUInt8(Math.ceil(whole.length / PIECE_BYTES)))
   answer.set(whole.subarray(piece * PIECE_BYTES, (piece + 1) * PIECE_BYTES), PIECE_AT)
   return answer

@@ -118,6 +118,7 @@ async function deliver(connection: Connection): Promise<void> {
     if (connection.status === 'open')
       await Promise.race([ping(connection, silenceMs), once(connection, 'close')])
   }
+  // First let the buffers empty, then close the streams, and then wait for the proof.
   if (streams().some(isCongested)) {
     await Promise.all(streams().map((stream) => untilSent(stream, roundTrip)))
     await cutOffWriters(streams(), roundTrip)
@@ -153,7 +154,7 @@ function isCongested({ writeBufferLength, writableNeedsDrain }: Stream): boolean
   return writeBufferLength > 0 || writableNeedsDrain
 }
 
-/** Resolves when the stream's buffer has been empty, or has not shrunk for PATIENCE_MS. */
+/** Resolves when the stream's buffer has become empty, or has not shrunk for PATIENCE_MS. */
 async function untilSent(stream: Stream, roundTrip: () => Promise<void>): Promise<void> {
   const ended = new Promise<boolean>((resolve) => {
     for (const event of ['idle', 'close'] as const)

@@ -31,7 +31,7 @@ const MEASURED_EVERY = 4
 
 /**
  * A connection that has received this much carries more than small messages. It is a quarter of the
- * smallest window.
+ * smallest flow-control window.
  */
 const BULK_BYTES = 64 * 1024
 
@@ -200,6 +200,7 @@ async function beat(
   timer: SilenceTimer
 ): Promise<void> {
   let heardAt = steadyMs()
+  // Pretending that the last ping was a random time ago spreads the pings of all connections.
   let pingedAt = heardAt - heartbeatMs * Math.random()
   const jitter = SILENT_FOR.jitter * Math.random()
   onBytesOf(connection, () => (heardAt = steadyMs()))

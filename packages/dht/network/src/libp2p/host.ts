@@ -184,6 +184,8 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     connectionGater: {
       ...settings.gater,
       // libp2p asks this before it reads the addresses of a peer.
+      // It denies nothing, but is the moment to give libp2p the addresses that the directory
+      // (../peers/directory.ts) has.
       async denyDialPeer(peer): Promise<boolean> {
         expectTransientPeer(peer)
         await directory.store(peer, host.peerStore)

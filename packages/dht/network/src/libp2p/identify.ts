@@ -47,6 +47,10 @@ export function identifyServices(
     return withParts(components, { peerStore: { ...peerStore, get } })
   }
 
+  /**
+   * The factory of the push service. libp2p's own service pushes to all connections that it can
+   * see, so it is shown only those that are due, each of them once.
+   */
   const push = (components: Components) => {
     const { connectionManager, events } = components
     // libp2p skips a peer that is not identified yet, which would never learn of the change. Here

@@ -23,8 +23,8 @@ import { afterAdaptiveTimeout } from './timeouts.ts'
  */
 const PENDING_MS = 60_000
 /**
- * The streams of a pending connection are paused, so an honest peer sends at most two flow-control
- * windows, which is half of this limit.
+ * The most that a pending connection may send. Its streams are paused, so an honest peer sends at
+ * most two flow-control windows, which is half of this limit.
  */
 const PENDING_BYTES = 2 ** 20
 

@@ -16,8 +16,9 @@ export function withLastPorts(
   return (components) => {
     const transport = create(components)
     const createListener = transport.createListener.bind(transport)
-    // A transport gets its addresses in their order, but not those of other transports. An address
-    // with port 0 may occur twice.
+    // `previous` is the index in `addresses` of this transport's last listener. libp2p passes the
+    // addresses in their order, so the next one is searched behind it. That tells apart two equal
+    // addresses with port 0.
     let previous = -1
     transport.createListener = (options) => {
       const listener = createListener(options)

@@ -41,7 +41,7 @@ const UPDATE = { start: 0x00_01_0000, streamAt: 4 }
  * streams.
  */
 const JOINED_BYTES = 4_096
-/** The second byte of the frame that ends a connection. */
+/** The type, in the second byte, of the frame that ends a connection. */
 const GO_AWAY = 3
 /** The flag, in the fourth byte of a frame, that closes a stream for writing. */
 const FIN = 4
@@ -140,6 +140,7 @@ function withJoinedFrames(
     // A stream is still read after its connection has closed, and yamux then grants room. Sending
     // that window update would make `resume()` throw, so it is dropped.
     if (connection.status !== 'open' && isWindowUpdate(frame)) return false
+    // Only a frame without data begins a wait. Any frame joins one that has begun.
     if (waiting === undefined) {
       if (frame.byteLength !== HEADER_BYTES || connection.status !== 'open') return send(frame)
       waiting = new Uint8ArrayList()
@@ -193,6 +194,7 @@ function endsProgramStream(
   if (frame.byteLength !== HEADER_BYTES || status !== 'open') return false
   const header = Buffer.from(frame.subarray())
   if ((header[3]! & FIN) === 0) return false
+  // Frames of all types have the stream's number in the same place.
   const id = String(header.readUint32BE(UPDATE.streamAt))
   return streams.some((stream) => stream.id === id && !isOwnProtocol(stream.protocol))
 }

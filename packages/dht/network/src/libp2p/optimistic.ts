@@ -86,6 +86,7 @@ export function proposing(protocol: string): ConnectionProtector {
       raw,
       { initiator, skipEncryption }: Partial<UpgraderOptions> & { skipEncryption?: boolean } = {}
     ) {
+      // Only the end that dials proposes, and a transport that encrypts by itself selects nothing.
       const selects = raw.direction === 'outbound' && initiator !== false && skipEncryption !== true
       return selects ? new Proposing(raw, protocol) : raw
     }

@@ -62,6 +62,8 @@ export function reportStalls(host: Libp2p): void {
 
   /** Applies rule 2. */
   function reportReconnection(peer: PeerId): void {
+    // The events come once, after the last superseded connection has ended. They are left out if
+    // the program has heard of the loss by rule 1, and has streams on the new connection already.
     const left = host.getConnections(peer)
     if (!left.some(isLive) || left.some((one) => superseded.has(one))) return
     const hasReopenedStreams = isListening() && left.some(isIrreplaceable)

@@ -69,8 +69,8 @@ function reporting(handler: StreamHandler, hooks: RegistrarHooks): StreamHandler
 }
 
 /**
- * Whether a handler has thrown only because its stream is over. That of kad-dht always ends so: it
- * reads until there is nothing left.
+ * Whether a handler has thrown only because its stream is over. The handler of kad-dht always
+ * ends so, because it reads until there is nothing left.
  */
 function isCutOff({ status }: Stream, connection: Connection, error: unknown): boolean {
   const isAtEnd = error instanceof Error && error.name === 'UnexpectedEOFError'

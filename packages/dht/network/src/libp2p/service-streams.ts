@@ -28,6 +28,7 @@ export function replaceServiceStreams(host: Libp2p, registrar: Components['regis
     await setImmediate()
     if (isLive(connection)) return
     offerConnection(stream, connection)
+    // The old connection may come back, and can then be offered again.
     if (isStalled(connection))
       onStall(connection, (is) => is || offerConnection(stream, connection))
   }

@@ -89,6 +89,7 @@ export class ProgramServices {
     const failures = this.#failures
     // The program has called the method itself.
     if (failures === undefined) return run()
+    // Once a service has failed, no other is started. All are still stopped.
     if (failures.length > 0 && START.some((one) => one === phase)) return
     return new Promise<void>((resolve) => resolve(run())).catch((error: unknown) => {
       failures.push(failure(name, `${phase}()`, error))

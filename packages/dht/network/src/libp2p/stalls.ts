@@ -102,6 +102,9 @@ export function avoidingStalled(
    */
   const dials = new Map<string, Promise<Connection>>()
   return async (target, options = {}) => {
+    // The target is a peer id, or addresses with or without one. Unless it has a stalled
+    // connection, libp2p dials as usual. Otherwise a live connection is reused, or a new one is
+    // forced.
     const names = [target].flat().map(String)
     const isTarget = ({ remotePeer, remoteAddr }: Connection): boolean =>
       names.some(

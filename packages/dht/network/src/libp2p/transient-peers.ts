@@ -68,6 +68,9 @@ export function limitTransientPeers(host: Libp2p): (peer: PeerId) => void {
     const isUnverified = [...(unverifiedWrites.get(host.peerStore) ?? [])].some((write) =>
       write.peer.equals(peer.id)
     )
+    // A new entry is transient if it comes from a dial, a connection or a peer's report. Otherwise
+    // the program has made it. A transient peer is counted anew at each update, which moves it to
+    // the end of `sizes`.
     const wasExpected = previous === undefined && expected.take(id) === true
     const hasArrived =
       previous === undefined && (wasExpected || isUnverified || isConnected(peer.id))
@@ -78,6 +81,7 @@ export function limitTransientPeers(host: Libp2p): (peer: PeerId) => void {
     if (gainsAddress(update) && !isUnverified && !recordsDial(update)) return
     sizes.set(id, sizeOf(peer))
     total += sizes.get(id)!
+    // Delete the oldest peers that are not connected, until the rest fit.
     for (const oldest of sizes.keys()) {
       if (total <= MAX_BYTES || oldest === id) return
       const transientPeer = parsedPeerId(oldest)

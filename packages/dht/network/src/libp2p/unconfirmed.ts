@@ -22,7 +22,10 @@ interface Writes {
   made: number
   /** The number of each stream's last write, until that is confirmed or the stream has failed. */
   readonly unconfirmed: Map<Stream, number>
-  /** What preceded the ping in flight. Yamux lets further pings share its answer. */
+  /**
+   * How much had been written when the ping in flight was sent. Yamux lets further pings share its
+   * answer, so they confirm no more than that.
+   */
   pinged: { readonly made: number; readonly socketBytes: number | undefined } | undefined
   /** What the socket had written before the last ping that was answered. */
   confirmedBytes: number
@@ -74,6 +77,7 @@ export function noteProgramStreams(
 
 function follow(stream: Stream, writes: Writes, onClosed: () => void): void {
   const noteWrite = (): void => void writes.unconfirmed.set(stream, ++writes.made)
+  // A stream reports `idle` whenever it has passed on all that was written to it.
   stream.addEventListener('idle', noteWrite)
   stream.addEventListener('close', ({ error }) => error && writes.unconfirmed.delete(stream))
   stream.addEventListener(

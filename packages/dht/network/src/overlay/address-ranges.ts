@@ -70,5 +70,6 @@ export class RangeBound {
 function rangeOf(address: string): string | undefined {
   const ip = ipOf(address)?.replace(/^::ffff:(?=\d+\.)/, '')
   if (ip === undefined || isPrivateIp(ip) !== false || isRelayed(address)) return undefined
+  // The first three groups of the address are the /24 of IPv4, or the /48 of IPv6.
   return sourceOf(`/ip/${ip}`).split(/[.:]/, 3).join(' ')
 }

@@ -37,6 +37,7 @@ export const KAD_STREAMS = 64
 /** The longest delay of a timer. */
 const NEVER_MS = 2 ** 31 - 1
 
+/** What kad-dht has in place of a datastore. */
 const NO_RECORDS: Partial<Components['datastore']> = {
   get: () => Promise.reject(new NotFoundError()),
   put: () => Promise.reject(new Error('this overlay stores no records')),
@@ -95,6 +96,8 @@ export function overlayDht(
       (dht as KadDHT & { routingTable: Buckets }).routingTable
     )
     parts.set(dht, { table, ask: askOnOpenStreams(components, directory.named, timeoutMs) })
+    // libp2p finds a service's abilities under these symbols. It is not to use this overlay for
+    // content routing or peer discovery, and gets an adapted peer routing (peer-routing.ts).
     const hidden = { value: undefined }
     return Object.defineProperties(dht, {
       [contentRoutingSymbol]: hidden,

@@ -53,8 +53,8 @@ async function passRequests(from: Stream, to: Layer): Promise<void> {
     if (type === TYPES.putValue || type > TYPES.ping)
       throw new Error('this overlay answers only lookups')
     // kad-dht refuses GET_PROVIDERS for a key that is not a multihash. So unless the key begins
-    // like that of SHA-256, with 0x12, the request is served as FIND_NODE. Both responses have just
-    // the nearer peers.
+    // with 0x12, the multihash code of SHA-256, the request is served as FIND_NODE. Both responses
+    // have just the nearer peers.
     const served = type === TYPES.getProviders && key?.[0] !== 0x12 ? TYPES.findNode : type
     to.onData(new Uint8ArrayList(...withLength(encodeMessage(served, key))))
     // The next request waits until this response is sent, so a peer that never reads cannot fill
@@ -66,7 +66,7 @@ async function passRequests(from: Stream, to: Layer): Promise<void> {
 
 /**
  * Wraps a stream that kad-dht has opened, so that its one response has only usable addresses.
- * `named` receives the nodes that the response names, so that kad-dht can dial them
+ * `named` receives the nodes that the response names, so that kad-dht can dial them.
  */
 export function withCheckedResponse(stream: Stream, named: NamedNodes): Stream {
   const checked = new Layer(stream)

@@ -34,6 +34,8 @@ const latin1 = (bytes: Buffer): string => bytes.toString('latin1')
 
 /** The bytes of /ip4/…/udp/… or /ip6/…/udp/…, with nothing after the port. */
 function isUdpAddress(bytes: Buffer): boolean {
+  // `at` is behind the code and the bytes of the IP address. The code of /udp and the port follow,
+  // with two bytes each.
   const at = bytes[0] === CODE_IP4 ? 5 : bytes[0] === CODE_IP6 ? 17 : Number.NaN
   return bytes.length === at + 4 && bytes.readUInt16BE(at) === UDP_VARINT
 }
@@ -77,7 +79,8 @@ export class NamedNodes {
 }
 
 /**
- * The multihash of a peer id has one byte for its code, and one for its size.
+ * The multihash of a peer id has one byte for its code, and one for its size. Its digest has at
+ * most 42 bytes, because libp2p hashes a longer public key.
  * @throws Error if it is none
  */
 function peerIdOf(multihash: Uint8Array): PeerId {

@@ -133,6 +133,8 @@ export class Overlay {
     const { signal } = request
     const cancel = afterAdaptiveTimeout(timeoutMs, () => request.abort())
     this.#requests.add(request)
+    // `dial` asks on a stream, at most once. If the datagram's answer wins, that request still runs
+    // to its end.
     let dialled: Promise<void> | undefined
     const dial = () => (dialled ??= this.#askOnStream(id, key, signal, timeoutMs).then(resolve))
     const run = async (): Promise<void> => {

@@ -36,6 +36,8 @@ export class RoutingTable {
 
   constructor(buckets: Buckets) {
     this.#buckets = buckets
+    // kad-dht asks `verify` before it adds a node, so it accepts only those that `add` has
+    // recorded. Without its tagger, it no longer tags the nearest peers in the peer store.
     buckets.kb.verify = async ({ peerId }) => this.has(peerId.toString())
     buckets.closestPeerTagger = undefined
   }
@@ -56,6 +58,7 @@ export class RoutingTable {
       const bytes = addresses.map((address) => parsedAddress(address).bytes)
       this.#addresses.set(id, { addresses, encoded: encodePeer(peer.toMultihash().bytes, bytes) })
       if (known !== undefined) return
+      // kad-dht does not say whether it has taken the peer, but its size shows that.
       const { size } = this.#buckets
       if (this.bound?.admit(id, farEnd) !== false) await this.#buckets.add(peer)
       if (this.#buckets.size > size) return

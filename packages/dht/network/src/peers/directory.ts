@@ -81,6 +81,7 @@ export class Directory {
       multiaddrs,
       addresses: [...reported, ...earlier]
     })
+    // Remember which addresses only third parties have supplied, for the next call.
     const others = new Set([...reported, ...kept].map(({ multiaddr }) => `${multiaddr}`))
     const added = patched.addresses
       .map(({ multiaddr }) => `${multiaddr}`)

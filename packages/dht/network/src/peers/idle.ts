@@ -66,6 +66,7 @@ export class IdleConnections {
     this.#parent = parent
     const isCrowded = () =>
       host.services.connectionManager.getConnectionsMap().size > tuning.maxConnections / 2
+    // While the node is crowded, this sweeps at the shorter interval, in place of the timer below.
     const hurry = onDemand(Math.min(CROWDED_MS, tuning.idleMs), () => {
       if (!isCrowded()) return
       this.#sweep()
@@ -76,7 +77,8 @@ export class IdleConnections {
       if (isCrowded()) hurry.request()
     })
     host.use((stream, connection, next) => {
-      // Without yamux, a ping may be a heartbeat (libp2p/heartbeats.ts).
+      // The streams of the program count as use, and so do pings. The exception is a connection
+      // without yamux, where the ping may be Halley's own heartbeat (../libp2p/heartbeats.ts).
       const isUse =
         stream.protocol === PING_PROTOCOL
           ? byTimeline.has(connection.timeline)

@@ -47,6 +47,7 @@ export class Pauses {
 
   /** Calls `giveUp` after `ms`, or after a multiple of that while the peer is paused. */
   readonly timer: SilenceTimer = (connection, ms, giveUp) => {
+    // `judge` runs after each `ms` of silence. It gives up, or waits for another `ms`.
     let silentMs = 0
     const judge = (isPaused: boolean): void => {
       silentMs += ms

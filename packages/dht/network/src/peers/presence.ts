@@ -176,6 +176,7 @@ export class Presence {
     return this.#paused.has(id)
   }
 
+  /** Reports a peer whose process is paused (pauses.ts) as disconnected, until it has `resumed`. */
   paused(id: NodeId): void {
     if (this.#stopped || this.#identified.get(id) === undefined || this.isPaused(id)) return
     this.#paused.add(id)
@@ -361,6 +362,7 @@ export class Presence {
   async #greet(connection: Connection): Promise<void> {
     const { remotePeer } = connection
     const ips = lookUp(connection.remoteAddr.toString(), this.#parent.events)
+    // Learn the peer's protocols and addresses: from its introduction, or else from identify.
     const introduced = await this.#retry(connection, () => this.#access.introduce(connection))
     let tries = 0
     const needsIdentify = introduced?.hasMore ?? true
@@ -372,6 +374,7 @@ export class Presence {
     noteFarEnd(connection, await ips, identified)
     const { protocols, agentVersion = '' } = identified
     const listenAddrs = withinLimit(identified.listenAddrs)
+    // Run the cluster handshake.
     if (
       !(await this.#retry(connection, () =>
         this.#access.admits(connection, protocols, agentVersion)
@@ -385,6 +388,7 @@ export class Presence {
     const agent = agentVersion.slice(0, AGENT_CHARACTERS)
     // Identify has yet to store the peer's addresses, and to tell the program's topologies.
     if (needsIdentify) await identifying
+    // A peer that only claims Halley's protocol, without an introduction, has to answer the probe.
     const isNode =
       protocols.includes(HALLEY_PROTOCOL) &&
       (introduced !== undefined ||
@@ -480,6 +484,8 @@ export class Presence {
     const id = peerId.toString()
     if (protocols.includes(HALLEY_PROTOCOL))
       this.#parent.onAddresses(id, this.#addresses.get(connection) ?? [])
+    // A node that gets its first address enters the roster, and so becomes a home. Any other peer
+    // of the routing table gets its addresses there updated.
     if (this.#identified.get(id) !== undefined && this.#enterOverlay(connection))
       this.#parent.events.onRole?.(id, true)
     else if (this.#routingTable.has(id) || this.#plainRouters.has(connection))
@@ -556,6 +562,7 @@ export class Presence {
    * fails, the peer counts as connected while another route is dialled.
    */
   async #onDisconnect(id: NodeId): Promise<void> {
+    // No other route is tried unless the peer is in `#expected`, and is a node that this one needs.
     const isPlain = this.#identified.has(id) && this.#identified.get(id) === undefined
     const expected = this.#expected.get(id)
     this.#expected.delete(id)
@@ -571,7 +578,8 @@ export class Presence {
       source
     )
     await pause(REROUTE_MS, undefined, { ref: false })
-    // On a busy machine that takes longer. This joins a dial that is in progress.
+    // On a busy machine the redial may take longer than REROUTE_MS. This call joins it, and so
+    // waits for its result.
     const signal = AbortSignal.timeout(this.#tuning.dialTimeoutMs)
     if (isGone() && !this.#stopped) await this.#libp2p.dial(peer, { signal }).catch(() => {})
     if (isGone()) this.#onLost(id)
@@ -609,7 +617,8 @@ export class Presence {
     // it close others.
     const isNearLimit = this.#identified.size > this.#tuning.maxConnections * 0.8
     const known = this.#roster.get(id)
-    // Nothing redials a plain kad-dht node, and lookups would keep waiting for them.
+    // A peer outside the roster, such as a plain kad-dht node, is not redialled. It leaves the
+    // routing table, because lookups would keep waiting for it.
     if (known === undefined) void this.#routingTable.remove(peerIdFromString(id))
     else if (!isNearLimit) this.#redialer.redial(id, 'peer', delayMs, known.source)
   }
@@ -648,6 +657,7 @@ export class Presence {
     this.#bootstrapOf.set(id, target)
     this.#access.noteBootstrapPeer(target, id)
     await this.#awaitIdentity(connection, { signal }).finally(() => {
+      // The address stays awaited only after a timeout, because its node may then be busy.
       if (this.#identified.has(id) || !signal.aborted) this.#awaited.delete(target)
     })
     if (this.#identified.get(id) !== undefined) this.#parent.onJoined()

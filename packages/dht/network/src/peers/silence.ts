@@ -52,6 +52,7 @@ export class Silence {
    */
   sent(peer: NodeId): void {
     const ticks = this.#ticks.get(peer) ?? HEARD
+    // A count that is running continues.
     if (ticks < 0) this.#set(peer, ticks === ASKED ? HEARD : 0)
   }
 
@@ -100,7 +101,7 @@ export class Silence {
     const isOverdue =
       (this.#ticks.get(peer) ?? 0) > TICKS.checkBegins ||
       older.some((one) => this.#pauses?.has(one))
-    // If the peer has closed one, its machine answers with a reset.
+    // If the peer has closed one of them, its machine answers the ping with a reset, which ends it.
     this.#check(peer, older, isOverdue ? REPLACED_MS : this.#timeoutMs)
     this.heard(peer)
   }

@@ -11,8 +11,8 @@ import { onDisconnect } from '../libp2p/stalls.ts'
 import type { NodeId } from '../port.ts'
 
 /**
- * A receipt is due after this time, and after this many bytes. It comes in time for an RPC down to
- * about 32 kbit/s.
+ * A receipt is due after this time, and after this many bytes. On a line of at least about 32
+ * kbit/s, it then arrives before an RPC times out.
  */
 const RECEIPT = { ms: 250, bytes: 4_096 }
 /** Bytes that follow a longer pause belong to another transfer. */

@@ -118,6 +118,7 @@ export class Bridges {
     try {
       return await this.#dial(target, options)
     } catch (error) {
+      // The target has one of three forms: a peer id, a list of addresses, or a single address.
       if (isPeerId(target))
         return this.#dialThroughBridge(target, await this.#storedAddresses(target), options, error)
       // A test of reachability (dial-back.ts) is forced, and is meant for that very address.

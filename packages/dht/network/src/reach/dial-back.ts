@@ -43,7 +43,8 @@ export class DialBack {
 
   /**
    * Ends a dial-back on both sides as soon as the peer ids are proved. If it became a connection,
-   * libp2p would put streams on it just before it ends.
+   * libp2p would put streams on it just before it ends. A hook that returns true ends the
+   * connection. The first runs at the node that has asked, and the second at the peer that dials.
    */
   readonly gater: ConnectionGater = {
     denyInboundEncryptedConnection: (peer) => {

@@ -24,7 +24,7 @@ const DIAL_MS = 5_000
  * many LANs have the same ones.
  */
 const LAN_MS = 100
-/** A router or a busy machine may lose the first packets. */
+/** A direct connection is tried this often, because a router may lose the first packets. */
 const TRIES = 3
 const RETRY_MS = 60_000
 
@@ -68,6 +68,8 @@ export function directUpgrader(host: Host, links: Lanes, punch: Punch) {
     const open = host.getConnections(connection.remotePeer).filter(isLive)
     const relayed = open.filter(({ direct }) => !direct)
     if (relayed.length === 0) return
+    // With only relayed connections, try for a direct one. Once that is admitted, this function
+    // runs again, and replaces the relayed ones.
     if (relayed.length === open.length) void tryDirect(connection, identified)
     else if (isLeader(connection)) for (const one of relayed) replace(one)
   }

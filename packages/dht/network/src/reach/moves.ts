@@ -108,6 +108,8 @@ export class Moves {
    * ones if the peer answers that it has none of them left.
    */
   async #notify(connection: Connection, speaksHalley: boolean): Promise<void> {
+    // There are two notices. KEPT is sent if a stalled connection is left. Otherwise the empty one
+    // is sent if this node has closed a connection without the peer's knowledge.
     let hasClosed = this.#toNotify.delete(connection.remotePeer.toString())
     const stalled = this.#libp2p.getConnections(connection.remotePeer).filter(isStalled)
     // The next poll would notice a move too, but only after this notice.
@@ -201,7 +203,9 @@ export class Moves {
   }
 
   /**
+   * Pings a connection. If it is dead, its peers get a notice on their next connection.
    * @param onLost called for each peer that a dead connection leads to, also those behind a relay
+   * @param isFinal whether a silent connection is closed even if it could be stalled
    */
   async #check(
     connection: Connection,
@@ -221,6 +225,7 @@ export class Moves {
   }
 }
 
+/** Whether a notice or its answer is KEPT. Any byte counts as that. */
 async function saysKept(stream: Stream): Promise<boolean> {
   for await (const _ of stream) return true
   return false

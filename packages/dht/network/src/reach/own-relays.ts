@@ -118,7 +118,8 @@ export class OwnRelays {
     const { direction, remoteAddr, remotePeer } = connection
     const resolved = (one: Multiaddr): Multiaddr | string =>
       one === remoteAddr ? farEndOf(connection) : one
-    // In the other version, only a public address is known to work: the relay has proved it.
+    // If the connection has this IP version, the address that this node has dialled comes first.
+    // Otherwise only a public address is known to work, because the relay has proved it.
     const candidates =
       familyOf(farEndOf(connection)) === family
         ? [...(direction === 'outbound' ? [remoteAddr] : []), ...listenAddrs]

@@ -146,6 +146,7 @@ export class Punch {
     let direct: ByteStream | undefined
     let isConnected = false
     try {
+      // Only A measures the round trip. It waits half of that after its last signal.
       const roundTrip = isInitiator ? roundTripOf(relayed) : undefined
       const at = await (this.#prepared.get(relayed) ?? this.#addresses(socket))
       // By the time of another try, the NAT may have forgotten these.
@@ -204,6 +205,7 @@ export class Punch {
         : undefined
     }
     const seen = (await Promise.all(this.#observers().map(ask))).filter((one) => one !== undefined)
+    // The best public address of each IP version is the first that an observer has seen.
     const firstSeen = [4, 6].flatMap(
       (version) => seen.find(({ host }) => isIP(host) === version) ?? []
     )

@@ -291,7 +291,7 @@ export class Reachability {
     if (this.#relays.ids.length > 0 || this.#announced.length > 0) return false
     if (this.#relays.isSeeking) return true
     if (this.isClosed) return this.#isAsking
-    // A public address may be behind a firewall.
+    // Even a public address may be behind a firewall, so it has to wait for its test.
     const isSettled = (family: IpFamily): boolean =>
       this.#proved.has(family) || this.#verdictIn(family) === false
     const isTesting = this.#isAsking && ![...this.#eligible.peers.keys()].every(isSettled)
@@ -332,6 +332,7 @@ export class Reachability {
     return this.isClosed || this.#relays.has(peer)
   }
 
+  /** What the node's status shows. `at` is a proved address, or else one that was tried. */
   get view(): Omit<ReachView, 'relaying' | 'upnp'> {
     const results = FAMILIES.flatMap((family) => this.#resultsIn(family))
     const at = (
@@ -353,6 +354,8 @@ export class Reachability {
    * to join it.
    */
   get addresses(): string[] {
+    // An untested address is listed while no peer is on another machine. After that it needs a peer
+    // with a public address in its version, who can test it, and no failed test.
     const mayBeOpen = (family: IpFamily): boolean =>
       !this.#eligible.spanMachines ||
       (this.#hasPublicPeer(family) && this.#verdictIn(family) !== false)
@@ -376,7 +379,8 @@ export class Reachability {
   announce(addresses: readonly Multiaddr[]): Multiaddr[] {
     if (this.#announced.length > 0) return [...addresses]
     const relayed = this.#relays.addresses
-    // Peers dial a public address first, and would wait for its timeout.
+    // A public address that has failed its test is withdrawn once there are relays. Peers would
+    // dial it first, and wait for its timeout.
     const isDisproved = (address: Multiaddr): boolean =>
       relayed.length > 0 &&
       isPublic(address) &&
@@ -415,6 +419,7 @@ export class Reachability {
     onStall(connection, (isStalled) =>
       isStalled ? this.#lost(connection) : this.#add(connection, identified)
     )
+    // If the peer sees an address that this machine does not have, there is a NAT between them.
     const ip = identified.observedAddr && ipOf(identified.observedAddr)
     if (ip !== undefined && !this.#networks.isOwn(ip))
       this.#behindNat.add(familyOf(farEndOf(connection)))
@@ -492,6 +497,10 @@ export class Reachability {
     void this.#dialInOtherVersion()
   }
 
+  /**
+   * Runs one round of dial-backs. Another follows at once if the results were invalidated
+   * meanwhile, or if a peer has connected in a new IP version.
+   */
   async #askPeers(): Promise<void> {
     if (this.#isAsking) return
     const now = steadyMs()
@@ -528,7 +537,8 @@ export class Reachability {
     const results = this.#results[family]
     const peer = connection.remotePeer.toString()
     const known = results.get(peer)
-    // The peer may have come in at another port than the one that it has now tried.
+    // A failed dial-back does not undo a recent inbound connection of this peer, which may have
+    // come in at another port.
     const hasConnected = known?.isOpen === true && isFresh(known)
     results.set(peer, { at, isOpen: isOpen || hasConnected, isProved: isOpen, atMs: steadyMs() })
     this.#conclude()
@@ -552,7 +562,8 @@ export class Reachability {
     const isDue = (one: Connection): boolean =>
       steadyMs() - (this.#dialledAt.get(one) ?? Number.NEGATIVE_INFINITY) >= OPEN_MS
     const peers = [...this.#peers.keys()].filter((one) => this.#publicAt(one, family) !== undefined)
-    // A machine without a route in that version would otherwise try all its peers.
+    // At most PEERS are dialled within OPEN_MS. A machine without a route in that version would
+    // otherwise try all its peers.
     const isSpent = peers.filter((one) => !isDue(one)).length >= PEERS
     const connection = peers.find(isDue)
     if (connection === undefined || isSpent) return

@@ -131,11 +131,14 @@ export class ResumableStream extends EventEmitter implements ByteStream {
       this.#received += bytes.length
       return void this.emit('data', bytes)
     }
+    // The streams are being changed, so these bytes begin with the peer's count. When that is
+    // complete, the rest of what was written is sent again, and a new spare stream is prepared.
     this.#count.append(bytes)
     if (this.#count.byteLength < COUNT_BYTES) return
     const first = Buffer.from(this.#count.subarray())
     this.#count = undefined
     const peerHas = first.readUintBE(0, COUNT_BYTES)
+    // The peer cannot have less than it has acknowledged, or more than was written.
     if (peerHas < this.#acknowledged || peerHas > this.#written) return this.destroy()
     this.#acknowledge(peerHas)
     this.#spare = this.#open(this.#turn + 1)

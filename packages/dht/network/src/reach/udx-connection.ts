@@ -16,8 +16,8 @@ const KEEP_ALIVE_MS = 10_000
 /** Data below this size is copied into one write, which is cheaper than a write for each piece. */
 const COPY_BELOW = 8_192
 /**
- * Packets of an incomplete message are passed on anyway if nothing was for this long. On a slow
- * line, they show that the peer is alive.
+ * The packets of an incomplete message are held back only until nothing has been passed on for this
+ * long. On a slow line, they show that the peer is alive.
  */
 const SIGN_OF_LIFE_MS = 20
 

@@ -161,6 +161,8 @@ export class Upnp {
       const first = await ask(LEASE_S)
       const { code } = first.code === PERMANENT ? await ask(0) : first
       mapping.isConfirmed = code === undefined
+      // The mapping is known not to exist if another machine has the port, or if the first request
+      // for it was refused. After a refused renewal, the earlier lease may still run.
       if (code === TAKEN || (code !== undefined && !isRenewal)) this.#mappings.delete(name)
       return code
     } catch (error) {
