@@ -173,6 +173,8 @@ export interface ExportPage {
 export function exportLine({ versions, rows, ...name }: ExportedObject): Buffer {
   const [only] = versions
   if (versions.length === 1 && only !== undefined && rows === undefined) {
+    // The usual case. The name loses its closing brace and the other fields their opening one, so
+    // that the value fits between them.
     const others = JSON.stringify(besidesValue(only)).slice(1)
     const start = JSON.stringify(name).slice(0, -1)
     return Buffer.from(`${start},"value":${jsonOf(only)}${others === '}' ? '' : ','}${others}`)

@@ -57,6 +57,7 @@ export function writeIp(ip: string, into: Uint8Array, at: number): number {
     into.set(ipv6Bytes(ip), at)
     return at + 16
   }
+  // 0x2e is the dot, and 0x30 the digit 0.
   let octet = 0
   for (let index = 0; index < ip.length; index++) {
     const character = ip.charCodeAt(index)

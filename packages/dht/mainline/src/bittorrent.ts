@@ -90,6 +90,8 @@ export async function createMainline(options: MainlineOptions = {}): Promise<Mai
   async function inBothFamilies(act: (client: Client) => Promise<boolean>): Promise<void> {
     signal.throwIfAborted()
     const { promise: late, resolve } = Promise.withResolvers<void>()
+    // The first family that gets an answer starts the timer. So `cancel` stays undefined if none
+    // does.
     let cancel: (() => void) | undefined
     const acts = clients.map(async (client) => {
       if (await act(client)) cancel ??= clock.after(OTHER_FAMILY_MS, resolve)

@@ -5,6 +5,7 @@ import { ipBytes, isLocal } from './addresses.ts'
 
 export const ID_BYTES = 20
 
+/** The bits of an address that count, by its length in bytes (BEP 42). */
 const MASKS = {
   4: [0x03, 0x0f, 0x3f, 0xff],
   16: [0x01, 0x03, 0x07, 0x0f, 0x1f, 0x3f, 0x7f, 0xff]
@@ -28,6 +29,7 @@ export function isIdOf(id: Uint8Array, ip: string): boolean {
   return isLocal(ip) || makeNodeId(ip, id).equals(id)
 }
 
+/** @param three the last three bits of the id */
 function checksum(ip: string, three: number): number {
   const bytes = ipBytes(ip)
   const masks = bytes.length === 4 ? MASKS[4] : MASKS[16]

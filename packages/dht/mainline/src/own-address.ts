@@ -17,5 +17,6 @@ export class OwnAddress {
   }
 }
 
+/** AGREEING of the last REPORTS nodes have to report the same address. */
 const REPORTS = 10
 const AGREEING = 6

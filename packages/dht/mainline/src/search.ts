@@ -93,6 +93,10 @@ export function search({
     ask(to, candidate?.id, answered, onSlow)
   }
 
+  /**
+   * Asks the nearest candidates that have not been asked, and ends the search when no answer is
+   * awaited. A slow query counts neither against the concurrency nor among the nearest.
+   */
   const step = () => {
     if (over) return
     const awake = candidates.filter(({ isSlow }) => !isSlow)

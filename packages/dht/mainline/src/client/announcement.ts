@@ -59,6 +59,8 @@ export class Announcement {
       const found = await client.lookUp(infoHash, onPeers, this.#keepers)
       await Promise.all(found.map((keeper) => this.#store(keeper)))
       if (signal.aborted) return
+      // Forget the keepers that are no longer among the nearest. The pauses start short again when
+      // Mainline has become reachable, and when a pause has ended early.
       const names = new Set(found.map(showEndpoint))
       this.#stored = new Map(this.#stored.entries().filter(([name]) => names.has(name)))
       if (this.#keepers.length === 0 && found.length > 0) rounds = 0

@@ -132,6 +132,8 @@ export class Client {
    * @param port by default the source port of this client's packets, as a NAT has translated it
    */
   async announce(keeper: Keeper, infoHash: Uint8Array, port?: number): Promise<boolean> {
+    // With `implied_port`, the keeper takes the packet's source port and ignores `port` (BEP 5).
+    // The query has a valid one all the same.
     const where = port === undefined ? { implied_port: 1, port: keeper.sees?.port || 1 } : { port }
     const args = { info_hash: infoHash, token: keeper.token, ...where }
     return (await this.#ask(keeper, 'announce_peer', args)) !== undefined

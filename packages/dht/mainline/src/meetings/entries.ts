@@ -81,6 +81,8 @@ export class Entries {
    */
   knockAtDue(knock: (entry: Endpoint) => boolean): void {
     const [now, wall] = [this.#clock.now(), this.#clock.wall()]
+    // The pause is the entry's age, rounded down to 1, 2, 4, … seconds. The entry is due if the
+    // wall clock has passed a multiple of that since the last knock.
     const isDue = ({ since, knockedAt }: Entry): boolean => {
       const pauseMs =
         SHORTEST_PAUSE_MS *
@@ -100,7 +102,7 @@ export class Entries {
   }
 }
 
-/** Whether these entries show a peer behind a symmetric NAT. */
+/** Whether these entries show a peer behind a symmetric NAT (see LONE_PORTS). */
 export function showSymmetricNat(entries: readonly Entry[]): boolean {
   const lone = entries.filter(({ onlyAt }) => onlyAt !== undefined)
   const byAddress = Map.groupBy(lone, ({ ip }) => ip)

@@ -104,11 +104,13 @@ export class Paths {
   #handle(packet: Packet, from: Endpoint): void {
     const { kind, id, accepts, cookie: echo } = packet
     if (kind === 'knock') this.send('answer', { ...from, echo })
+    // Any knock is answered, but only a packet that echoes this node's cookie proves a path.
     if (packet.echo !== this.#cookieFor(from)) return
     const [name, now] = [showEndpoint(from), this.#options.clock.now()]
     const before = this.#paths.get(name)
     this.#paths.delete(name)
     if (kind === 'bye') return
+    // The path is new unless it has been working, with the same peer at its end.
     const known = before?.id === id && now - before.heardAt < LOST_MS ? before : undefined
     const path = Object.assign(known ?? { ...from, id, since: now, failures: 0 }, {
       accepts,

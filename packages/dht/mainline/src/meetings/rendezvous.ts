@@ -116,6 +116,8 @@ export class Rendezvous {
   #onRound(family: Family, keepers: readonly Keeper[]): void {
     const { bootstrap, clock, onWarning } = this.#options
     this.#keepers.set(family, keepers)
+    // The address at which a majority of the keepers see this node. If that has changed, all peers
+    // are knocked at again.
     const [address] =
       Map.groupBy(keepers, seenAs)
         .entries()
@@ -148,6 +150,11 @@ export class Rendezvous {
     if (!this.#hasWarnedOfNat) this.#warnOfNat()
   }
 
+  /**
+   * Warns once if an IPv4 entry has long been silent, and this machine or that peer seems to be
+   * behind a symmetric NAT. Entries at this machine's own public address, or at an address with a
+   * working path, do not count.
+   */
   #warnOfNat(): void {
     const reports = this.#keepers.get(4)?.flatMap(({ sees }) => sees ?? []) ?? []
     const reached = [...reports, ...this.paths.working].map(({ ip }) => ip)

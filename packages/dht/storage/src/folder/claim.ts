@@ -112,6 +112,7 @@ interface WithAddon {
   readonly nativeAddon: { readonly Txn: new (env: unknown, flags: number) => object }
 }
 
+/** LMDB's flag MDB_RDONLY. */
 const READ_ONLY = 0x20000
 
 /** The errors of the kernel if another process holds the lock. */

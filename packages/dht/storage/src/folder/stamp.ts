@@ -27,7 +27,7 @@ export async function stampFile(engine: LmdbEngine, file: string): Promise<void>
   const [born, inode] = stampsOf(file)
   // Linux reuses inode numbers, and some of its file systems renumber them at each mount, so the
   // time of birth is better there. Without one, Node reports 0 or the time of the last change.
-  // Elsewhere a copy may inherit the time.
+  // On other systems a copy may inherit the time of birth, so the inode number is used.
   const { birthtimeNs, ctimeNs } = statSync(file, { bigint: true })
   const hasBirth = process.platform === 'linux' && birthtimeNs !== 0n && birthtimeNs !== ctimeNs
   const stamp = hasBirth ? born : inode

@@ -69,6 +69,7 @@ export async function witnessed(storage: Storage, options: WitnessOptions): Prom
   const prefix = join(folder, 'halley.witness-')
   let countedAt = Number.NEGATIVE_INFINITY
   let isFailing = false
+  // Renames the witness to the new count, once the database has stored that.
   const advance = (to: number): void => {
     try {
       current ??= create(folder)

@@ -130,6 +130,7 @@ export class SpaceReserve {
       if (this.#pages >= this.#estimated.lastPage + 1 + reservePages(this.#estimated))
         return undefined
     }
+    // Otherwise measure it, and extend the file if the tail is too short.
     const size = measure()
     const { own, all } = maxPages(demand, size)
     this.#estimated = grown(size, all)
@@ -137,6 +138,8 @@ export class SpaceReserve {
     if (this.#pages >= needed + reserve && !this.#isCapped) return undefined
     const cause = await this.#extend(needed + reserve, size)
     if (cause === undefined || this.#pages >= needed + reserve) return undefined
+    // The disk is full. `left` is how many pages of the file would be unused after the commit,
+    // counting free pages. The commit is refused if it would cut into the reserve.
     const message = `no room to write ${this.#file}: ${cause.message}`
     const refusal = new StorageError('DISK_FULL', message, {}, cause)
     const left = this.#pages - size.usedPages - all
@@ -301,6 +304,7 @@ function maxPagesOfBatches(
   { branchPages, depth, usedPages }: DatabaseSize
 ): number {
   const bytes = demand.leafBytes + demand.overflowPages * demand.pageBytes
+  // The most commits that the changes are split into (`commitBatches` in ../log/recovery.ts).
   const pieces =
     1 + Math.ceil(demand.changes / CHECKPOINT_CHANGES) + Math.ceil(bytes / CHECKPOINT_BYTES)
   const added = newPages(demand)
@@ -326,6 +330,7 @@ export function addWriteSize(
   let { leafBytes, overflowPages } = demand
   for (const { key, value } of changes) {
     const length = value?.length ?? 0
+    // The 64 bytes are an allowance for what LMDB adds to each entry.
     leafBytes += sign * (key.length + (length > maxInLeaf ? 0 : length) + 64)
     if (length > maxInLeaf) overflowPages += sign * Math.ceil((length + 64) / pageBytes)
   }

@@ -77,7 +77,10 @@ export async function createLogFile(file: string): Promise<Buffer> {
 export async function openLogFile(file: string): Promise<LogFile> {
   const isSynced = process.platform === 'linux'
   const handle = await open(file, constants.O_RDWR | (isSynced ? constants.O_DSYNC : 0))
-  /** A moving average of the time that small writes take. */
+  /**
+   * A moving average of the time that small writes take. It begins above the limit, so that no
+   * write blocks before the disk has proved fast.
+   */
   let writeMs = 2 * LOG_BLOCKING_MS
   return {
     async write(bytes, at) {

@@ -101,6 +101,7 @@ function framesOf(segment: Buffer, salt: Uint8Array, applied: number): Frame[] {
     const frame = readFrame(segment, at, salt)
     const lowest = at === 0 ? applied + 1 : applied + 2
     if (frame !== undefined && frame.sequence >= lowest) frames.push(frame)
+    // Frames begin at blocks. Where there is no valid frame, the next block is tried.
     at += Math.ceil((frame?.length ?? 1) / LOG_BLOCK_BYTES) * LOG_BLOCK_BYTES
   }
   return frames

@@ -133,6 +133,7 @@ class LoggedEngine implements Engine {
     const length = frameLength(changes)
     if (length > LOG_FRAME_MAX_BYTES || changes.length > LOG_SEGMENT_CHANGES) return false
     if (
+      // The segment is full. The other one is free once its checkpoint has ended.
       !log.fits(length) ||
       this.#pending.newer.demand.changes + changes.length > LOG_SEGMENT_CHANGES
     ) {
@@ -295,7 +296,8 @@ class LoggedEngine implements Engine {
     await this.#base.recover()
     // The compacted file may have been renamed just before the failure; see `compact`.
     syncFolder(dirname(this.#file))
-    // Not `commitReserved`: the checkpoint that failed may have used a part of the reserved space.
+    // This uses `commit` instead of `commitReserved`, because the checkpoint that failed may have
+    // used a part of the reserved space.
     const all = this.#pending.copy().newer.ordered()
     for (const batch of commitBatches(all)) await this.#base.commit(batch)
     await this.#endLog()
@@ -307,6 +309,7 @@ class LoggedEngine implements Engine {
     if (this.#snapshots > 0) throw refused('a backup of it is being made')
   }
 
+  /** Runs the three steps of ../compaction.ts. If one fails, the old database stays in use. */
   async compact(exclusively: RunExclusive, isClosing: () => boolean): Promise<void> {
     const old = this.#base
     const compaction = await exclusively(async () => {

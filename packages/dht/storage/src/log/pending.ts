@@ -39,6 +39,8 @@ export class Generation {
       const space = this.spaces[change.space]
       const key = toText(change.key)
       const earlier = space.get(key)
+      // A removal cancels the put that created the key. A put that replaces an earlier change does
+      // not count as creating it, because the database may have the key.
       if (change.value === null && earlier?.isNew === true && earlier.value !== null) {
         space.delete(key)
         cancelled.push(earlier, change)

@@ -47,6 +47,7 @@ export function logNote(
  */
 export async function recoverLog(base: LmdbEngine, file: string): Promise<Log | undefined> {
   const note = readNote(base)
+  // The crash may have come after the database noted a new log, and before that was renamed.
   if (note?.isOpen && !existsSync(file) && saltOf(draftOf(file)) === note.salt)
     await renameFile(draftOf(file), file)
   await removeFile(draftOf(file))
