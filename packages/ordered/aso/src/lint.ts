@@ -1,3 +1,7 @@
+// A linter for the code of objects: it finds code that runs, but does not do what it seems to. The
+// checks are static, so they cover all handlers, including those that have never run. They miss
+// what only a run can show, so they only warn, and never refuse code.
+//
 // Nodes lint the code of strangers, so the work has to be linear in the size of the code. Facts
 // about a function or a class are therefore computed once, and cached.
 //
@@ -297,6 +301,7 @@ function doubledByUpgrade(module: ObjectModule): Finding[] {
   const [previous] = isFunction(handler) ? handler.params : []
   if (previous === undefined) return []
   const destructured = membersOf(previous.type === 'ObjectPattern' ? previous.properties : [])
+  // `items` for `previous.items`, `previous.items ?? []`, or a destructured `items`.
   const oldProperty = (value: Node): string | undefined => {
     const node = value.type === 'LogicalExpression' ? value.left : value
     if (node.type === 'Identifier') return destructured.has(node.name) ? node.name : undefined
@@ -372,6 +377,8 @@ function selfForThis(module: ObjectModule): Finding[] {
   const at = module.nodes.find((node) => {
     if (!module.isGlobal(node, 'self') || module.methodAround(node) === undefined) return false
     const parent = module.scopes.parentOf(node) as Node
+    // `self` is meant as the object if the code reads a member that is no global of the web,
+    // destructures one of the object's members from it, or passes, returns or spreads it.
     if (isMember(parent)) return parent.object === node && !WEB_GLOBAL.test(propertyOf(parent))
     if (parent.type === 'VariableDeclarator')
       return destructuredBy(parent).some((name) => module.members.has(name))

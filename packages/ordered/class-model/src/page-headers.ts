@@ -17,7 +17,9 @@ const LINE_LENGTH = 8_192
 const RESERVED =
   /^(?:accept-ranges|connection|content-(?:encoding|length|range)|date|etag|keep-alive|location|trailer|transfer-encoding|upgrade)$/
 
+/** Captures the host, if the line is a whole URL, and the path. */
 const PATH_LINE = /^(?:https?:\/\/([^/\s]+)|(?=\/))(\S*)$/i
+/** Captures the name in `! Name`, or the name and the value in `Name: value`. */
 const HEADER_LINE = /^(?:!\s*([\w!#$%&'*+.^`|~-]+)|([\w!#$%&'*+.^`|~-]+)\s*:\s*(.*))$/s
 
 interface Rule {
@@ -95,6 +97,7 @@ function parsePath(line: string): Rule | string {
   if (path === undefined) return 'a path begins with "/" and has no spaces, such as /assets/*'
   // With several wildcards, a long address could take seconds to match.
   if (path.split('*').length > 2) return 'a path has at most one "*"'
+  // A placeholder such as `:id` matches one segment, and `*` matches any text.
   const segments = (path || '/')
     .split('/')
     .map((segment) =>

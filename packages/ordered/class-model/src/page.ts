@@ -108,6 +108,8 @@ export function parsePageFiles(list: unknown): PageFile[] {
   files.sort((a, b) => (a.path < b.path ? -1 : 1))
   for (const [at, { path }] of files.entries()) {
     const shown = JSON.stringify(path.slice(0, 200))
+    // No part of a path may be empty, `.` or `..`, or have a backslash, a control character or a
+    // lone surrogate.
     if (path.split('/').some((part) => /^\.{0,2}$|[\\\p{Cc}\p{Cs}]/u.test(part)))
       throw invalid(`${shown} is not the path of a file of the page, such as "assets/index.js"`)
     if (Buffer.byteLength(path) > PAGE_LIMITS.pathBytes)

@@ -1,3 +1,7 @@
+// What a bundle gets for 'halley-dht/object' (../global.ts has the same for Node.js). The bundler
+// drops what the author does not import, so the modules that are exported here have no side
+// effects.
+//
 // The top-level names in this folder are unusual on purpose. If one of them equalled a name in the
 // author's code, the bundler would rename the author's.
 

@@ -38,6 +38,8 @@ export function withCurrentUpgrade(code: string): string {
   const meaning = meaningOf(code)
   if (hasMigrations(code) && !meaning.marksMigrationsInTrial) return withMigrationsInTrial(code)
   if (meaning.hasTrials) return code
+  // Appends `OBJECT.onUpgrade = upgradeHandlerOf(Class, fields)`, with the text of upgrade.js in
+  // place of that function's name. `own` is the expression for the class's prototype.
   return code.replace(EARLIER_END, (end, optional, object) => {
     const own = `${object}[globalThis.Symbol.for('halley.prototype')]`
     const fields = `{ optional: ${optional}, isShared: !${EMPTIES_A_FIELD}.test(${own}.onUpgrade) }`

@@ -488,6 +488,7 @@ class Handle {
       else updated.push(peer.id)
     }
     const listed = isComplete && new Set(changed.map(({ id }) => id))
+    // A complete list replaces the peers, so those that it lacks have left.
     const absent = listed ? [...this.#peers.keys()].filter((id) => !listed.has(id)) : gone
     const left = absent.filter((id) => this.#peers.delete(id))
     if (joined.length + updated.length + left.length === 0) return

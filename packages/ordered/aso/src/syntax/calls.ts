@@ -1,3 +1,6 @@
+// Follows calls through a program, to find which globals a handler can call. For an onMerge that
+// calls `this.expire()`, which calls `Date.now()`, it finds `Date.now`. ../lint-merges.ts uses it.
+//
 // The analysis resolves variables, members, classes and factory functions, but not parameters or
 // computed names, and it assumes that every branch is taken. So it suits warnings only. Nodes run
 // it on the code of strangers, so each expression is evaluated once, and each function is entered
@@ -225,6 +228,8 @@ export class Calls {
     if (declarator?.type !== 'VariableDeclarator' || declarator.id.type !== 'ObjectPattern')
       return undefined
     const { properties } = declarator.id
+    // The key of each variable in the pattern, as `now` for `clock` in `{ now: clock }`. A layer
+    // has the same form, so its cache is used.
     const byVariable = this.#layers.getOrInsertComputed(declarator.id, () => {
       return new Map(
         properties.flatMap((one) => ('key' in one ? [[lastNameIn(one.value), one.key]] : []))
@@ -251,6 +256,8 @@ export class Calls {
     const last = body.type === 'BlockStatement' ? body.body.at(-1) : body
     const result = last?.type === 'ReturnStatement' ? last.argument : last
     if (!result) return undefined
+    // A function such as `(object) => object` gives its first argument. Any other gives what its
+    // last statement returns.
     const isIdentity =
       result.type === 'Identifier' &&
       params[0]?.type === 'Identifier' &&
@@ -324,6 +331,7 @@ function invocationsBy(
   // The bundler's wrapper calls nothing.
   if (lastNameIn(callee) === '__name') return []
   const callbacks = operands.map((operand) => ({ callee: operand }))
+  // `f.call(self, …)` and `f.apply(self, list)` invoke `f`. The operands of `apply` are unknown.
   const form = callee.type === 'MemberExpression' ? lastNameIn(callee) : ''
   if (!isMember(callee) || (form !== 'call' && form !== 'apply'))
     return [{ callee, operands }, ...callbacks]

@@ -83,6 +83,7 @@ function asyncFunctionOf(module: Module, typed: Node | null | undefined): Functi
         .filter(({ type }) => type !== 'TSDeclareFunction')
         .find((one) => 'id' in one && one.id?.type === 'Identifier' && one.id.name === node.name)
       const value = declared?.type === 'VariableDeclarator' ? declared.init : declared
+      // Only one name is followed, so names that refer to each other cannot cause a loop.
       return value?.type === 'Identifier' ? undefined : asyncFunctionOf(module, value)
     }
     default:

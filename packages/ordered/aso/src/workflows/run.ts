@@ -1,3 +1,7 @@
+// A run of a workflow as its clients see it: the types, and `runOf`, a thin layer over the methods
+// of the run's instance (sandbox/src/guest/workflows/methods.js). The library, the test network and
+// the client share this file, so it runs in browsers, too.
+//
 // A run's journal records each of its inputs as an entry. A replay runs the function again from the
 // journal. Cleanup is code that continues after a cancellation.
 
@@ -305,6 +309,8 @@ export function runOf<W extends Workflow = AnyWorkflow>(
   async function* watch(): AsyncGenerator<Watched<RunStatus>, void, void> {
     for await (const seen of instance.status.watch()) {
       if (seen.error?.code === 'RUN_FORBIDDEN') throw seen.error
+      // A run that has not started yet is waited for. One that was seen before and is unknown now
+      // ends the watch.
       if (seen.error?.code === 'RUN_UNKNOWN' && seen.value === undefined) continue
       yield seen
       if (seen.error === undefined ? seen.value.endedAt !== undefined : FINAL.test(seen.error.code))
@@ -385,6 +391,7 @@ export async function wholeJournal(
   for (let from: Omit<JournalPage, 'entries'> = {}; ;) {
     const { entries: found, ...next } = await read(from)
     const [first, ...others] = found
+    // With an `offset`, this page begins with the rest of the entry that the last page has cut off.
     const cut = from.offset !== undefined && first?.index === from.next ? entries.pop() : undefined
     if (first !== undefined)
       entries.push(cut === undefined ? first : { ...cut, body: joined(cut, first) }, ...others)
