@@ -32,11 +32,11 @@ export function measureWatching(options: typeof WATCHING_DEFAULTS): Results {
   const latencyMs = (from: string, to: string): Millis =>
     1 + ((7 * Number(from.slice(1)) + 7 * Number(to.slice(1))) % 10)
   const simulation = createSimulation({ nodes, seed, latencyMs, coordinates: false, bytes: false })
-  const code = handler === 'yes' ? { code: sourceOf('greeting') } : {}
   const put = (number: number, known: Pick<PutRequest, 'context'>): Pick<PutRequest, 'context'> => {
     const text = String(number)
     const value = encodeValue(handler === 'yes' ? { text } : text)
-    const request = { key: KEY, value, ...code, ...known }
+    const forHandlers = number === 0 ? { code: sourceOf('view') } : { update: true as const }
+    const request = { key: KEY, value, ...(handler === 'yes' && forHandlers), ...known }
     const response = simulation.answer(simulation.put(`n${number % nodes}`, request))
     if (!response.ok) throw new Error(response.failure.message)
     return { context: response.context }

@@ -91,6 +91,8 @@ const REGISTER: Handlers = { onUpdate: ({ incoming }) => ({ state: incoming }) }
 
 export const PROGRAMS: Readonly<Record<string, Handlers>> = {
   register: REGISTER,
+  /** Its onGet changes nothing, so it can be watched. */
+  view: { ...REGISTER, onGet: ({ state }) => ({ reply: state }) },
   /** Counts its gets in replicated and in replica-local state. */
   counter: {
     ...REGISTER,
@@ -368,6 +370,7 @@ const SPECIAL: ReadonlySet<Program> = new Set([
   'metronome',
   'sentry',
   'broken',
+  'view',
   REHEARSED,
   DIARY,
   FIXED_DIARY,
