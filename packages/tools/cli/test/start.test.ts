@@ -143,7 +143,7 @@ test('a node enforces --object-cpu, and says when to try again', async (t) => {
   )
 })
 
-test('a node stops cleanly when its incarnationline ends', async (t) => {
+test('a node stops cleanly when its lifeline ends', async (t) => {
   const node = await started(t, '--lifeline')
   node.child.stdin?.end()
   assert.deepEqual(await node.ended, { code: 0, signal: null })
