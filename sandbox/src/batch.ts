@@ -131,6 +131,9 @@ export class BatchRun implements PlannedJob {
     if ((this.#state?.length ?? 0) > bounds.limits.stateBytes) return false
     const request = this.#first(bounds)
     if ('error' in request) return false
+    // Whether the handler may await a host call in this thread (`Batch.resumesInline`). If it does,
+    // its request is kept with the full limits and a copy of the frame, so that a worker can repeat
+    // it.
     const mayWait = this.#batch.resumesInline && this.limits.isDeployed && !request.cache
     const reply = attempts.run(request, bounds, this.object, mayWait === true)
     if (reply?.ok && reply.decision === 'wait')

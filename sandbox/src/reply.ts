@@ -132,8 +132,12 @@ const NO_LOCAL = Object.freeze({})
 const NOT_SCALAR = Symbol('not scalar')
 
 /**
- * The first bytes of the frame's second message (machine/frame.ts) if `local` is empty, and no
- * value in the message has properties.
+ * How the frame's second message begins in the simplest case (values/format.ts):
+ *
+ *   VERSION
+ *   0               the table of property names is empty
+ *   TAG.array, 3    three items follow: `local`, the reply and the actions
+ *   TAG.object, 0   the first of them, `local`, has no properties
  */
 const WITHOUT_LOCAL = [VERSION, 0, TAG.array, 3, TAG.object, 0]
 
@@ -146,8 +150,10 @@ function scalarReplyIn(
   { stateBytes }: Limits
 ): Value | undefined | typeof NOT_SCALAR {
   const secondAt = endOfMessage(frame, 0)
-  // A reply's size is at most ten times its bytes here, as in `within`. The frame must have no
-  // copies, and end with undefined for the actions.
+  // The fast path does not measure the reply, so it takes only one that is surely within the limit.
+  // In CBOR, where the limit applies, a primitive takes at most twice its bytes here, as Latin-1
+  // text does in UTF-8. So a factor of ten is ample. The frame must also have no copies, and end
+  // with undefined for the actions.
   const isShort = 10 * (frame.length - secondAt) <= stateBytes
   if (!isShort || endOfMessage(frame, secondAt) !== frame.length || frame.at(-1) !== TAG.undefined)
     return NOT_SCALAR
@@ -202,7 +208,11 @@ function withOutput(
     within(from, 'the reply', stateBytes, replySize, invocation)
   const hasAnswerData = reader.length > 3
   const mayBeLarge = second.length > SMALL_MESSAGE_BYTES
-  // A translation does not build the reply's parts, of which there may be a million.
+  // A large reply is converted straight to CBOR (`storedReply`), which saves building its parts as
+  // JavaScript values: there may be a million. `isTranslated` only says that this is worth trying.
+  // In three cases there is no `storedReply` and no new `position`, and the reader decodes the
+  // reply: it is not worth trying, the caller has passed no `translate`, or `translate` has given
+  // up on a reply that is unusual or too large (translation/to-cbor.ts).
   const isTranslated = isAnswered && mayBeLarge && !hasAnswerData
   const [storedReply, position] =
     (isTranslated && translate?.(second, reader.position, stateBytes)) || []
@@ -220,6 +230,7 @@ function withOutput(
   effects.actions =
     effects.decision === 'refuse' ? actions.filter(({ type }) => type === 'log') : actions
   if (storedReply === undefined) return effects
+  // `reply` is decoded from the CBOR only if the caller reads it.
   const get = () => decodeValue(storedReply, 'the reply', storedReply.length)
   return Object.defineProperties(effects, {
     reply: { get },
@@ -229,7 +240,7 @@ function withOutput(
 
 const ACTION_BYTES = 1_000_000
 
-/** Up to this length, building a reply and encoding it is as fast as translating it. */
+/** Up to this length, building a reply and encoding it is as fast as converting it to CBOR. */
 const SMALL_MESSAGE_BYTES = 256
 
 /**
@@ -247,8 +258,9 @@ function within(
 ): Value | undefined {
   const allowed = () => Math.max(limit, Math.min(granted(invocation), MAXIMAL_LIMITS.stateBytes))
   const value = reader.next(name, limit, allowed)
-  // The real size is at most ten times the reader's estimate, so a small value need not be
-  // measured.
+  // A small value need not be measured, because its size in CBOR is at most ten times the reader's
+  // estimate (`spent`). The worst case is a float under an empty property name: the reader counts 1
+  // byte, and CBOR takes 1 for the name and 9 for the float.
   if (value === undefined || 10 * reader.spent <= limit) return value
   const used = encodedSize(value)
   if (used > limit && used > allowed()) throw new SizeError(name, used, allowed(), true)
@@ -324,8 +336,8 @@ type RawAction =
   | (Omit<Action & { type: 'reply' }, 'capability'> & { capability: string | readonly string[] })
 
 /**
- * Replaces the references to copies in the actions by their data, and translates the positions in
- * log lines.
+ * Replaces the references to copies in the actions by their data, and maps the positions in log
+ * lines to the author's files.
  * @param room the bytes that all the data may take together
  */
 function withData(
@@ -425,7 +437,8 @@ export function failure(
 }
 
 /**
- * The failed outcome of a handler that has finished, but whose output cannot be decoded.
+ * The failed outcome of a handler that has finished, but whose output cannot be decoded. It keeps
+ * the lines that the handler has logged, which are among the actions.
  * @throws `error` itself as `rejected` does
  */
 export function undecodable(
@@ -435,9 +448,12 @@ export function undecodable(
 ): Failed {
   const failed = rejected(error, usage, invocation.event.type)
   if (decision === 'wait' || frame === undefined) return failed
-  // The actions share no part with `local` and the reply, so they can be read without these.
+  // `local` or the reply may be what cannot be decoded, so the reader skips to the message's third
+  // item, the actions. That is safe because these never refer back to an object in the skipped
+  // items: the handler's own data is in the copies.
   const bytes = splitMessages(splitMessages(frame).second).first
-  // `String` takes the place of the check of property names, and accepts all of them.
+  // A reader normally refuses a message in which any property name has half a surrogate pair. Such
+  // a name may be the very fault, so `String` is passed as the check, and accepts every name.
   const reader = new ValueReader(bytes, false, String)
   reader.position = { ...reader.position, at: outline(bytes)!.items[2]!.start }
   const actions = (reader.next('the actions') ?? []) as unknown as RawAction[]
@@ -466,8 +482,8 @@ function placed(error: InvocationError, { name, code }: Invocation): InvocationE
 }
 
 /**
- * Translates the positions in an error by the source map. The message then ends with the first
- * position in the author's files.
+ * Maps the positions in an error to the author's files, by the source map. The message then ends
+ * with the first such position.
  */
 function atOrigin({ line, column, ...error }: InvocationError, map: SourceMap): InvocationError {
   const { stack = '' } = error
@@ -491,8 +507,8 @@ function atOrigin({ line, column, ...error }: InvocationError, map: SourceMap): 
 }
 
 /**
- * Translates the positions in a log line by the source map, because a handler may log the stack of
- * an error that it has caught.
+ * Maps the positions in a log line to the author's files, because a handler may log the stack of an
+ * error that it has caught.
  */
 function translated(line: string, code: string): string {
   if (!line.includes(MODULE_NAME)) return line

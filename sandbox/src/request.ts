@@ -163,6 +163,8 @@ function writeInvocation(
   if (!isPlainObject(local)) throw new ValueError('local', 'is not a plain object')
   // The time travels outside the frame, so that the frame does not vary with it.
   if (!Number.isFinite(event.time)) throw new ValueError('the time', `is ${event.time}`)
+  // The first message has three items. If the state is encoded already, the other two are appended
+  // to its message (`endAfter`).
   messages.begin(3)
   if (stateMessage === undefined)
     messages.part(
@@ -177,6 +179,8 @@ function writeInvocation(
   const [first, second] = ARGUMENTS[type]
   messages.begin(7)
   messages.part('local', withholdLocal ? EMPTY : local, storedBytes)
+  // The first argument may be ten times as large as another part. For a merge or an upgrade it
+  // holds stored states, so their higher limit is the base.
   const holdsStates = type === 'merge' || type === 'upgrade'
   writeArgument(messages, first, event, 10 * (holdsStates ? storedBytes : maxBytes))
   writeArgument(messages, second, event, maxBytes)

@@ -108,6 +108,7 @@ test('the user of a watch', { concurrency: true }, async (t) => {
     t.test('changes although an earlier call of the function hangs', async (t) => {
       const ann = await idp.sign('ann')
       await node.deploy(t.name, { code: WHO })
+      // The client's timeout is so long that it cannot be what ends the hanging call.
       let current = (): Promise<string> | string | undefined => ann
       const client = createClient({
         nodes: gateway.url,
@@ -117,6 +118,7 @@ test('the user of a watch', { concurrency: true }, async (t) => {
       t.after(() => client.close())
       const { reaches } = collect(client.watch(t.name))
       await reaches([ANN, null, 0])
+      // The next call of the function never returns. All later ones say that Ann has signed out.
       current = () => {
         current = () => undefined
         return new Promise(() => {})
@@ -126,6 +128,9 @@ test('the user of a watch', { concurrency: true }, async (t) => {
 
     t.test('stays through renewals that fail at first, and then are slow', async (t) => {
       await node.deploy(t.name, { code: WHO })
+      // The function returns `stale`, which expires in 4 s, unless it is asked to renew. The first
+      // renewal fails (JWT_UNAVAILABLE), and the second returns `stale` again (JWT_EXPIRED). Later
+      // ones return `fresh`, but take longer than the second between two polls of the function.
       const [fresh, stale] = [await idp.sign('ann'), await idp.sign('ann', { exp: inSeconds(4) })]
       const renewals = [() => Promise.reject(new Error('offline')), () => stale]
       const client = connect(t, ({ refresh }) =>
@@ -139,6 +144,8 @@ test('the user of a watch', { concurrency: true }, async (t) => {
     }),
 
     t.test('of a request stays the one who made it', async (t) => {
+      // Ann's JWT has expired, and its renewal returns Bo's. Her request must fail, instead of
+      // being repeated as Bo.
       const [ann, bo] = [await idp.sign('ann', { exp: inSeconds(-1) }), await idp.sign('bo')]
       await assert.rejects(connect(t, ({ refresh }) => (refresh ? bo : ann)).set('mine', 1), {
         code: 'JWT_EXPIRED'

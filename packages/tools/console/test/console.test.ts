@@ -683,6 +683,8 @@ test('on an open network, the console marks what its node cannot see, and shows 
     async () =>
       (await fetch(`${node}/v1/classes/player`, { method: 'PUT', body: code, headers })).ok
   )
+  // With N = 1, only one of the two nodes stores each instance. This creates players until one
+  // lands at the other node, which refuses to show its rows to the console's node.
   let id = 0
   await until(async () => {
     await send(node, 'POST', `/v1/classes/player/${++id}/win`)

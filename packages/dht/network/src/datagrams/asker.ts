@@ -1,6 +1,7 @@
-// Sends a lookup's question to one node by UDP, and repeats it if no answer comes. The answer is a
-// "report", which may take several packets, called pieces (packets.ts). datagrams.ts also uses this
-// to test whether a node answers at all.
+// Asks one node by UDP for its "report": the nodes that it knows near a position. A report may be
+// too large for one packet, so it comes in pieces (packets.ts). Each question asks for one piece,
+// and its answer carries that piece. A question is repeated if no answer comes. datagrams.ts also
+// uses this to test whether a node answers at all.
 //
 // Each exchange has a socket of its own, for two reasons:
 //   - The system drops packets from other addresses, and reports a closed port or a missing route
@@ -23,7 +24,7 @@ import {
 } from './packets.ts'
 
 /**
- * How often a question is sent. The caller is told that the answer is overdue when it is sent for
+ * How often a question is sent. The caller is told that the report is overdue when it is sent for
  * the last time.
  */
 const TRIES = 3
@@ -35,8 +36,8 @@ const PAUSE_MS = { least: 75, most: 300, test: 1_500 }
 /** The weight of a new round trip in the usual one, as in TCP. */
 const GAIN = 1 / 8
 /**
- * After this many overdue answers in a row, UDP is probably blocked. Each answer is then reported
- * as overdue at once, until one arrives. A new node begins in that state.
+ * After this many overdue reports in a row, UDP is probably blocked. Each report then counts as
+ * overdue at once, until an answer arrives. A new node begins in that state.
  */
 const MISSES = 4
 
@@ -54,7 +55,7 @@ export interface Exchange {
    */
   readonly position?: Uint8Array
   readonly signal: AbortSignal
-  /** Called when the caller should try a connection too. The answer may still arrive. */
+  /** Called when the caller should try a connection too. The report may still arrive. */
   readonly onOverdue?: () => void
 }
 
@@ -130,7 +131,9 @@ export class Asker {
         if (answer === undefined) continue
         open.delete(question)
         this.#heard(steadyMs() - question.sentAt)
-        // The first answer tells how many pieces the report has. The others are requested now.
+        // The first answer tells how many pieces the report has, and those beyond the first `asked`
+        // are requested now. This has to precede storing the answer: `missing()` must still list
+        // every piece, or `slice` would skip one that was never requested.
         if (answers.length === 0) {
           const asked = pieces
           pieces = piecesOf(answer)

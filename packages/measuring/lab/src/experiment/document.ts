@@ -1,6 +1,6 @@
 // Parses the YAML of an experiment file, and collects its faults: the mistakes in the file. Nothing
-// here throws. A method that meets a fault records it with its line, and returns undefined, so that
-// one reading reports all faults.
+// here throws. A method that meets a fault records it with its line, and returns undefined or an
+// empty list, so that one reading reports all faults.
 import {
   isAlias,
   isCollection,
@@ -17,11 +17,9 @@ import {
 } from 'yaml'
 import { joinWithOr } from './quantities.ts'
 
-/** One error in the file. */
 export interface Fault {
-  /** The line, counted from 1. */
+  /** Counted from 1. It is 0 if the fault has no line, as when the whole file is too long. */
   readonly line: number
-  /** What is wrong. */
   readonly text: string
 }
 

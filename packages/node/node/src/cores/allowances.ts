@@ -12,7 +12,8 @@ import type { NodeOptions } from './options.ts'
 export function allowancesOf(options: NodeOptions): Allowances {
   const { limits, deployedLimits = limits } = options
   // One integer that grows with each of the limits: the sum of their logarithms. A minimum, such as
-  // `timerLeastMs`, is passed as a divisor, since a lower one allows more.
+  // `timerLeastMs`, is passed as a divisor, since a lower one allows more. The cap of 2 ** 53
+  // keeps an infinite limit finite, and the factor 1,000 keeps small differences through rounding.
   const rank = (...values: number[]): number =>
     Math.round(
       1_000 * values.reduce((sum, value) => sum + Math.log2(1 + Math.min(value, 2 ** 53)), 0)

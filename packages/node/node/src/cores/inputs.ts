@@ -56,8 +56,9 @@ export type Input =
       readonly seen: WatchCursor | undefined
     }
   /**
-   * A client has stopped waiting. Its request is answered by `client.respond`, unless the write
-   * already has permission. Its watch gets no answer.
+   * A client has stopped waiting. Its request is still answered by `client.respond`, usually at
+   * once and with a failure. A write that the origin has already permitted cannot be stopped, and
+   * is answered when it ends. A watch gets no answer.
    */
   | { readonly type: 'client.gone'; readonly id: number }
   | { readonly type: 'message.received'; readonly from: NodeId; readonly message: Message }
@@ -146,8 +147,8 @@ export type Input =
   /** Answers `storage.store`: nothing of the write is on the disk. */
   | { readonly type: 'storage.unwritten'; readonly id: number; readonly failure: Failure }
   /**
-   * A stall of the disk or the sandbox (dht/request-path/src/stalls.ts) has begun or ended. What is
-   * in flight there is still to be answered.
+   * A stall of the disk or the sandbox (dht/request-path/src/stalls.ts) has begun or ended. It
+   * cancels nothing: the driver still has to answer each write or invocation that hangs there.
    */
   | { readonly type: 'node.symptom'; readonly symptom: Symptom; readonly isPresent: boolean }
   /** A hint (a copy kept for a home that was down) that was stored before this start. */
@@ -194,11 +195,19 @@ export type Input =
    */
   | { readonly type: 'order.stop'; readonly id: number }
   /**
-   * An operator asks for the state of the groups of ordered objects, or forces their recovery.
-   * Answered by `operator.surveyed`.
+   * An operator asks for the state of the groups of ordered objects. Answered by
+   * `operator.surveyed`.
    */
   | { readonly type: 'order.survey'; readonly id: number }
-  /** With `only`, it recovers just these groups, and gives up no missing homes. */
+  /**
+   * An operator forces a recovery. Answered by `operator.surveyed`, with the state before it.
+   * - Each group without a majority continues from the longest log that can be found.
+   * - The homes of always-writable objects that are missing count as gone for good. Keys that only
+   *   they had are then "not found", instead of failing with HOMES_MISSING
+   *   (dht/replication/src/repair/outages.ts).
+   *
+   * With `only`, just these groups are recovered, and the missing homes are still waited for.
+   */
   | { readonly type: 'order.recover'; readonly id: number; readonly only?: readonly number[] }
   /**
    * A question to the leader of a group (packages/ordered/order/src/questions.ts). Answered by

@@ -749,6 +749,7 @@ export class Node {
       case 'membership.leave':
         return this.#leave(input.id, input.member, now)
       case 'order.recover':
+        // A full recovery also stops waiting for the missing homes of always-writable objects.
         if (input.only === undefined) replication.background(now).outages.giveUp()
         return this.#ordered.take(input)
       case 'owned.validated':

@@ -324,7 +324,11 @@ export class Ordered {
     }
   }
 
-  /** Asks the leader of the other instance, as a client of this node would. */
+  /**
+   * Serves a handler's read of another instance. It asks that instance's leader, as a client of
+   * this node would. If the instance does not know the method or its arguments, and its class has a
+   * canary, the read is repeated with the canary's version.
+   */
   #readInstance({ turn, key, read }: ObjectsEffect & { type: 'readInstance' }): void {
     const { self, objects, now } = this.#init
     const done = (response: ClientResponse): void =>

@@ -385,6 +385,7 @@ export class NodeClasses {
       state: encodeValue({}),
       payload: encodeValue([])
     })
+    // Code that is no class may throw at this get. It gets the clearer error at the end.
     if (!outcome.ok && outcome.failure.code !== 'HANDLER_THREW') throw errorOf(outcome.failure)
     // The description is stored in the catalog, so it has a lower limit than other replies.
     const reply =
@@ -399,6 +400,7 @@ export class NodeClasses {
         'only an ordered class can have indexes, and this one is always-writable'
       )
     const indexed = indexes && { queries, indexes: checked(() => parseIndexDefinitions(indexes)) }
+    // A class with `crdt` fields is also loaded, which checks their types.
     const hasTypes = 'handlers' in outcome && outcome.handlers.includes(CRDT_MARK)
     const loaded = hasTypes ? await evaluate({ ...common, event: 'load' }) : outcome
     if (hasTypes && !loaded.ok) throw errorOf(loaded.failure)
@@ -468,6 +470,8 @@ export class NodeClasses {
     const held = (record: ClassRecord | undefined): ClassRecord | undefined => {
       if (record === undefined) return record
       checkCreator(this.#parts, `the class ${name}`, unlessRemoved(record), options)
+      // A renewal fails only if the hold has run out. A class without a hold gets one, because the
+      // undo may just have created it. A `leaseMs` of 0 ends the hold.
       const { heldUntil = Number.POSITIVE_INFINITY, ...free } = record
       if (options?.isRenewal && heldUntil <= this.#parts.wall()) throw lapsedHold(name)
       return leaseMs === 0 ? free : { ...free, heldUntil: Math.round(this.#parts.wall()) + leaseMs }

@@ -5,9 +5,15 @@
 // `Misfit` says why the query's code cannot read the entries of one version.
 //
 // A query must see every change that was acknowledged before it began, so it waits for the next
-// listing, which concurrent queries share. If a large class takes too long for that, queries stop
-// waiting. They get what the node has listed so far, marked as provisional, and the node keeps
-// listing in the background. It remembers each instance's entries, so only the first listing has to
+// listing, which concurrent queries share. A listing of a large class that takes longer than
+// `LISTING.waitMs` is "slow", and queries stop waiting for it:
+//
+//   listings are   a query gets                     which is marked `isProvisional`
+//   fast           the result of the next listing   only if memory ran out, or a row `isUntried`
+//   slow           the last published result        always
+//
+// While listings are slow, the node repeats them in the background, until one is fast again or
+// queries stop coming. It remembers each instance's entries, so only the first listing has to
 // upgrade them all.
 import { isInSpan } from '@halley/class-model'
 import type { Attachment } from '@halley/model'
@@ -38,10 +44,14 @@ export interface Row {
   readonly revision: number | undefined
   readonly entries: readonly Attachment[]
   readonly bytes: number
+  /** Set if the upgrade fails but the stored state serves: the values that its entries lack. */
   readonly missing?: Correction['missing']
   /**
-   * Present if the instance is left out of the index. `fails`: its upgrade fails. `isUntried`: its
-   * upgrade cannot be tried. `later`: its version is ahead of the query's code.
+   * Present if the instance is left out of the index. At most one of these says more:
+   * - `fails`: its upgrade fails.
+   * - `isUntried`: its `comet.rows` are too large to copy, so the node could not try the upgrade.
+   *   The real upgrade may well succeed, so a result without this instance is provisional.
+   * - `later`: its version is ahead of the query's code, which cannot read its entries.
    */
   readonly leftOut?: {
     readonly reason: string
@@ -52,17 +62,22 @@ export interface Row {
 }
 
 /**
- * How a query's result has to differ from the stored index. It inherits `missing`: the values that
- * an upgrade will give to fields of `with`.
+ * How a query's result has to differ from the stored index. It is one of two kinds (`isWhole`):
+ * - A whole correction replaces the stored index with one that this node has computed.
+ * - A partial correction keeps the stored index, and only takes some instances out of it.
+ *
+ * It inherits `missing` from `Fit` in shapes.ts. An index can carry fields in each entry, which its
+ * definition lists as `with: ['name']`. If a deploy adds such a field, the entries of outdated
+ * instances lack it. `missing` has the value that the upgrade will give it, for queries to fill in.
  */
 export interface Correction extends Exclude<Verdict, Misfit> {
   /** Why each instance is left out, by its id. */
   readonly leftOut: ReadonlyMap<string, string>
-  /**
-   * Whether `entries` is the whole index. Otherwise it has the stored entries of the instances that
-   * are left out.
-   */
   readonly isWhole: boolean
+  /**
+   * With `isWhole`, all entries of the index. Otherwise the entries to subtract from the stored
+   * index: those of the instances that are left out.
+   */
   readonly entries: readonly Attachment[]
   /** The entries may be incomplete, or older than the query. */
   readonly isProvisional?: boolean
@@ -80,7 +95,7 @@ export interface Computed extends Correction {
   readonly instances: number
   /** The highest version of an instance whose upgrade fails, or 0. */
   readonly failedVersion: number
-  /** Set if the upgrade fails for most instances. */
+  /** Set if the upgrade fails for more than half of the instances, and for at least two. */
   readonly failing: Obstacle | undefined
   /** Set if instances of a later version are left out. */
   readonly later: Misfit | undefined
@@ -110,7 +125,10 @@ export class ComputedIndex {
   #oldest = 0
   /** The answer for the queries that arrived after the current listing had begun. */
   #next: PromiseWithResolvers<Computed> | undefined
-  /** What queries get while listings are slow. */
+  /**
+   * While listings are slow, the last published result, which new queries get at once. Undefined
+   * while queries wait for listings.
+   */
   #provisional: Computed | undefined
   #isListing = false
   #askedAt = Number.NEGATIVE_INFINITY
@@ -163,7 +181,11 @@ export class ComputedIndex {
     this.#isListing = false
   }
 
-  /** One listing. It calls `answer` whenever it has taken another `waitMs`, and at its end. */
+  /**
+   * One listing. It calls `answer` at its end, and for a large class also after every `waitMs`. A
+   * slow listing is abandoned once queries have stopped coming. It then publishes nothing more,
+   * since its queries have had their answer.
+   */
   async #list(answer: (computed: Computed) => void): Promise<void> {
     const { scanOrdered, steady, warn } = this.#parts
     const listing = ++this.#listings
@@ -173,8 +195,9 @@ export class ComputedIndex {
     // Whether this listing has had to answer before its end.
     let isSlow = false
     let isRefused = false
-    // Answers the queries that wait for this listing. Once it is slow, the queries that wait for
-    // the next listing get the same answer, and so do later ones (`#provisional`).
+    // Answers the queries that wait for this listing, with the rows so far. `isProvisional` only
+    // marks the result, whereas `isSlow` decides who else gets it: the queries that wait for the
+    // next listing, and through `#provisional` all later ones.
     const publish = (isProvisional: boolean): void => {
       const rows = this.#rows.values().filter((kept) => kept.listing >= this.#oldest)
       const listed = computedFrom(rows.map(({ row }) => row).toArray())
@@ -186,6 +209,8 @@ export class ComputedIndex {
       this.#next?.resolve(computed)
       this.#next = undefined
     }
+    // The scan begins without a cursor. Its last argument, `withTimers`, is set because it also
+    // brings the instances' states, from which the entries are computed.
     for await (const { objects, silent, next } of scan(
       scanOrdered,
       this.#className,
@@ -211,11 +236,15 @@ export class ComputedIndex {
       isSlow = true
       publish(true)
     }
+    // An instance that this listing has not found is deleted, or lies beyond where it stopped.
     for (const [id, kept] of this.#rows) if (kept.listing < listing) this.#rows.delete(id)
+    // Even the final result of a slow listing is provisional, because it goes to queries that began
+    // after the listing did.
     publish(isSlow || bytes > LISTING.bytes)
   }
 }
 
+/** The whole correction that these rows make up. */
 export function computedFrom(rows: readonly Row[]): Computed {
   const left = rows.flatMap(({ id, version, leftOut }) =>
     leftOut ? { id, version, ...leftOut } : []

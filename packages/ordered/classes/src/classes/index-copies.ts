@@ -127,6 +127,8 @@ export class IndexCopies {
       const record = records.get(name)
       const isSame =
         takesCalls(record) && latestOf(record).version === latestOf(memory.record).version
+      // Outdated instances remain until the sweep has ended, and afterwards if upgrades have
+      // failed.
       if (isSame && (!isSwept(record) || record.failures.length > 0)) continue
       for (const index of memory.indexes.values()) index.close()
       this.#classes.delete(name)
@@ -151,6 +153,7 @@ export class IndexCopies {
   ): Promise<Correction | Obstacle> {
     const { record, index, reader } = reading
     const memory = this.#memoryOf(reading)
+    // A large class first tries the partial correction, which needs no listing of all instances.
     const cheaply = async () =>
       memory.isLarge ? this.#withoutFailures(reading, present, memory) : undefined
     const known = await cheaply()
@@ -308,6 +311,7 @@ export class IndexCopies {
   ): Promise<Row[]> {
     const definition = definitionsOf(reader)[index] as IndexDefinition
     const indexer = new Indexer(definition)
+    // The class is ordered (`true`), and the copies run no further batches of migrations (`0`).
     const upgrade = new Upgrade(this.#parts, true, await this.#parts.sources.get(reader.hash), 0)
     const verdicts = new Map<number, Verdict>()
     const rowOf = async (instance: Instance): Promise<Row> => {
@@ -329,6 +333,7 @@ export class IndexCopies {
       const isAsStored =
         'missing' in verdict && !verdict.isPresumed && Object.keys(verdict.missing).length === 0
       const state = isAsStored ? stored.state : await copyOf(className, instance, upgrade, memory)
+      // The upgrade deletes the instance, so it has no entries.
       if (state === undefined) return empty
       const rowWith = (state: EncodedValue): Row => {
         const indexed = indexer.of(id, state, undefined)
@@ -351,7 +356,10 @@ export class IndexCopies {
   }
 }
 
-/** Whether the reader's code is from before this version. */
+/**
+ * Whether the reader's code was first deployed before this version. For an instance of that
+ * version, the upgrade to the reader is then a rollback.
+ */
 function isRollbackFrom(
   version: number,
   { record, reader }: Pick<Reading, 'record' | 'reader'>

@@ -158,6 +158,8 @@ async function countSpans(
     for (const { answer } of found) count += answer.count
   }
   if (entriesOf && count <= INDEX_LIMITS.page) return countMatches(source, range)
+  // Without a correction, only a trial vouches for these entries, so the count is repeated with
+  // `distrustsTrial`.
   if (entriesOf && !correction) return countSpans(source, range, true)
   return { count, unindexed: answer.unindexed, correction }
 }
@@ -374,6 +376,8 @@ function hullOf(spans: readonly Span[], reverse: boolean): Span {
 
 /** The parts of the spans that lie between the borders. */
 function narrowed(spans: readonly Span[], { after, until }: Borders, reverse: boolean): Span[] {
+  // A span excludes both its bounds, but `until` belongs to the page. So its bound is moved just
+  // past it, in the direction of the query. `until + '\0'` is the next text above `until`.
   const [lower, upper] = reverse
     ? [until && justBelow(until), after]
     : [after, until && `${until}\0`]
@@ -387,7 +391,7 @@ function narrowed(spans: readonly Span[], { after, until }: Borders, reverse: bo
 
 /**
  * A bound between a position and all lower ones. A position ends with an id, which never has the
- * byte 255.
+ * byte 255. For example, `…ab` gives `…aa\xff`, which is above all positions that begin with `…aa`.
  */
 function justBelow(position: string): string {
   const last = position.charCodeAt(position.length - 1)

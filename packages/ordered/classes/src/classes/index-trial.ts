@@ -77,6 +77,7 @@ export async function tryIndexes(
       )
     const until =
       after.percent < 100 ? 'while only a share is upgraded' : 'until all instances are upgraded'
+    // A small class is cheap to copy, so its queries stay exact, and need no such warning.
     const isSmall = isComplete && trial.instances < LARGE_CLASS.instances
     for (const [index, misfit] of isSmall ? [] : misfits)
       warnings.push(
@@ -102,6 +103,7 @@ export async function tryIndexes(
  */
 async function observe(parts: SourceParts, shapes: ShapeChecks, deploy: Deploy, reader: Shape) {
   const { name, before, after, code } = deploy
+  // The class is ordered (`true`), and the copies run no further batches of migrations (`0`).
   const upgrade = new Upgrade(parts, true, code, 0)
   const fields = indexedFields(
     after.versions.flatMap((version) => Object.values(definitionsOf(version)))
@@ -116,7 +118,7 @@ async function observe(parts: SourceParts, shapes: ShapeChecks, deploy: Deploy, 
   const ended = (isComplete: boolean) => {
     return { trial: { from: [...from], changes: [...changes], instances }, failed, isComplete }
   }
-  /** @param copy the upgraded state. Without one, all fields count as changed */
+  /** @param copy the upgraded state. If the upgrade deletes the instance, all fields change */
   const noteChanges = (state: EncodedValue, copy: EncodedValue | undefined, former: Shape) => {
     const was = bytesOf.encoded(state)
     const is = copy && bytesOf.encoded(copy)
@@ -126,6 +128,7 @@ async function observe(parts: SourceParts, shapes: ShapeChecks, deploy: Deploy, 
       if (is === undefined || !isSameValue(valueIn(is[at]), expected)) changes.add(field)
     }
   }
+  // The scan's last argument, `withTimers`, also brings the instances' states.
   for await (const { objects } of scan(parts.scanOrdered, name, undefined, true))
     for (const instance of instancesIn(name, objects)) {
       if (instance.stub.hash === upgrade.hash) continue

@@ -263,6 +263,7 @@ export class Indexes {
         if (correction ?? entriesOf) effort.isCorrected = true
         if (correction?.omitsOutdated) effort.omitsOutdated = true
         if (correction?.isWhole && variant !== undefined) computed = { found, correction, variant }
+        // The query's further reads keep to the definition that has answered this one.
         only = found.definition
         effort.reads++
         effort.ranges += ranges
@@ -569,7 +570,8 @@ export class Indexes {
 
   /**
    * Long-polls an index for changes. The first poll returns at once, and counts as a change,
-   * because a listener may have queried before it.
+   * because a listener may have queried before it. `stamps` has a number for each group, which
+   * changes with that group's part of the index. It is empty at first, and after a failed poll.
    */
   async #poll(id: string, listeners: Set<() => void>): Promise<void> {
     const { sleep, stopping } = this.#parts

@@ -133,6 +133,7 @@ export interface RoomServices {
 /**
  * One page of the cluster's objects whose keys have a prefix, in no particular order. A page may be
  * empty.
+ * @param withTimers also lists each object's code and state, besides its timers (`ScannedPage`)
  */
 export type Scan = (prefix: string, cursor?: string, withTimers?: boolean) => Promise<ScannedPage>
 

@@ -213,7 +213,8 @@ export function targetOf(record: ClassRecord, key: string): ClassVersion {
 
 /**
  * Returns a function that finds an instance's version from the hashes of its stubs, or undefined if
- * the object is not an instance.
+ * the object is not an instance. An always-writable instance has a stub for each of its siblings,
+ * and the lowest version counts.
  */
 export function versionReader(
   record: ClassRecord
@@ -408,6 +409,8 @@ export function withUnknownVersion(
   )
   const lead = version.version - latestOf(record).version
   if (isKnown || lead < 0 || lead > MAX_LEAD || !takesCalls(record)) return record
+  // This is treated as the import of a class that has only that version: `imported` lists it, and
+  // adds the class's own code again above it.
   const continued = imported(name, record, { ...record, versions: [version] }) ?? record
   if (!isOpenNetwork) return continued
   // On an open network, only the creator may add code to a class, or widen its rollout.
@@ -434,6 +437,7 @@ export function withFailure(record: ClassRecord, failure: FailedUpgrade): ClassR
   return { ...record, failures: [...failures, failure] }
 }
 
+/** Why the sweep cannot finish. A stall that was noted for an earlier rollout does not count. */
 export function stallOf(record: ClassRecord, stall = record.stall): string | undefined {
   return stall?.rollout === rolloutOf(record) ? stall.reason : undefined
 }

@@ -22,6 +22,10 @@ export interface Misfit {
   readonly version: number
 }
 
+/**
+ * Whether a query's code may use the stored entries: `{ missing, isPresumed }` if it may (`Fit` in
+ * shapes.ts), and otherwise a `Misfit`.
+ */
 export type Verdict = Exclude<Fit, { misfit: string }> | Misfit
 
 type CodeShape = Pick<Shape, 'fields' | 'initial' | 'notes'>

@@ -110,6 +110,8 @@ export function fitByNotes(reader: Shape, index: string, instance: Shape): Fit {
   // A field of the index may change in three ways: the reader's upgrade has a write to it that the
   // instance's version lacks, the reverse holds after a rollback, or onUpgrade was edited and the
   // instance does not have the field.
+  // The last argument of `hasNewWrite` says whether the field's initial value is a primitive. Null
+  // and an unknown value do not count as one.
   const writes = (path: string, earlier: UpgradeNotes, later: UpgradeNotes): boolean =>
     hasNewWrite(
       path,

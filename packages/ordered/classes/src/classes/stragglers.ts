@@ -101,6 +101,9 @@ export class Stragglers {
     for (const [name, record] of this.#catalog.records) {
       const earlier = before.get(name)
       if (isSameRollout(record, earlier)) continue
+      // An ordered class is listed again only by the nodes that have swept it. An always-writable
+      // one is looked through by every node, unless it has its first version, which no copy is
+      // behind.
       if (record.ordered) {
         if (record.state === 'current' && turns.delete(name))
           void this.#lookThrough(name, record, RELIST_MS)

@@ -237,6 +237,7 @@ export class Sweeps {
     let retryableError: CodedError | undefined
 
     const sweepOne = async ({ key, codeHashes, codes = [] }: ScannedPage['objects'][number]) => {
+      // 0 stands for an object whose code is none of the record's versions. It is always visited.
       const version = versionOf(codeHashes) ?? 0
       // A workflow's run keeps its code, so the sweep only notes which versions are still needed.
       const isKept = record.isWorkflow ? version > 0 : version >= targetOf(record, key).version

@@ -40,6 +40,7 @@ export async function holding<T>(
   } finally {
     clearInterval(timer)
     await renewal
+    // A lease of 0 ends the hold. If that fails, the last lease runs out by itself.
     await hold({ leaseMs: 0 }).catch(warning('calls may be refused for another minute'))
   }
 }

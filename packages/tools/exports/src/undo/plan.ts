@@ -161,6 +161,7 @@ export async function planOf(
     keys.has(key) || classes.some(({ scope }) => scope.has(key))
   const isWhole = (name: string) =>
     classes.some(({ view, scope }) => view.name === name && scope.spared.length === 0)
+  // The partners of which some instances stay: those that do not go back, or have spared ones.
   const staying = partners.filter((name) => !isWhole(name))
   const workflows = senders.filter(({ isWorkflow }) => isWorkflow).map(({ name }) => name)
   const unreached = present.flatMap(({ name, ordered }) =>

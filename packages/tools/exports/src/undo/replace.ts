@@ -50,8 +50,9 @@ export async function contextsOf({ keys, present }: Plan, retries: Retries): Pro
     // A damaged object is replaced without a condition, which may be its repair.
     if (reply === 'STORAGE_FAILED') return
     const exists = typeof reply === 'object' && (reply.body.versions as Versions).some(isLive)
-    // The conditions of the header. An absent instance gets none, because the hold keeps calls from
-    // creating it.
+    // An object without a class must keep its present context, or stay absent (null). An instance
+    // must only still exist (`*`). An absent instance gets no condition, because the hold keeps
+    // calls from creating it.
     if (!present.some((view) => isInstanceOf(view, key)))
       contexts.set(key, exists ? (reply.context as string) : null)
     else if (exists) contexts.set(key, '*')

@@ -302,7 +302,7 @@ export async function saveFirst(
 
 /**
  * A number that changes with each write to the wanted objects of a scope, as far as the nodes hand
- * them out.
+ * them out. It is the sum of the objects' hashes, so the order of the listing does not matter.
  */
 export async function digestOf(scope: Scope, isWanted: (key: string) => boolean, retries: Retries) {
   const { part, ordered } = partOf(scope)

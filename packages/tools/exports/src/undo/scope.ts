@@ -6,6 +6,9 @@
 // describes its objects, `saved` is the class as it was then, and `now` the class in the cluster,
 // if it still exists. `stable` is the version that instances get outside a canary, or while the
 // rollout is paused.
+//
+// A spared instance keeps its state and its code, but not its version number: an undo deploys the
+// earlier code again, as a new version for all instances. So this file compares the hashes of code.
 
 import { checkComplete, instancePages, latestVersion, type Retries } from '@halley/cli-kit'
 import { bareKey, isInShare, isOrdered } from '@halley/model'
@@ -13,11 +16,15 @@ import type { ClassView } from 'halley'
 import { type Contents, classOf, markedKeyOf, targetsOf } from './classes.ts'
 
 export interface Sparing {
-  /** The save is that of a deploy. Otherwise only `before` is spared. */
+  /**
+   * Whether a deploy has made the save. For any other save, only instances in `before` are spared.
+   */
   readonly isDeploy: boolean
   /**
-   * The keys that an earlier attempt at this undo has spared. They have to be remembered, because
-   * that attempt's rollback has given all instances a new version, which hides what they had.
+   * The keys that an undo has spared before. Each undo notes them in two saves (bring-back.ts):
+   * - In the save that it brings back, in case it is run again. By then its rollback has given all
+   *   instances a new version, which hides what they had.
+   * - In the save that it makes itself, so that undoing the undo leaves the same instances alone.
    */
   readonly before: ReadonlySet<string>
 }
@@ -53,21 +60,24 @@ export async function scopeOf(
   const isSpared = (key: string): boolean => {
     if (now === undefined || sparing === undefined) return false
     if (!sparing.isDeploy) {
-      // The save is not that of a deploy, so an instance is spared only if it is in `before`, and
-      // has got no other code since. An undo gives the instances that it spares the code that they
-      // have, so other code would come from a later deploy.
+      // `before` has keys here only if an undo has made the save, and is now being undone. The
+      // instances that it spared are spared again, unless a later deploy has brought them other
+      // code than they have in the save. If the save lacks the instance, there is no `hash` to
+      // compare with, and it stays spared.
       const hash = contents.hashOf.get(key)
       const isUntouched =
         hash === undefined || otherVersions(now, key, latestVersion(saved), hash).length === 0
       return sparing.before.has(key) && isUntouched
     }
     const version = versions.get(key)
-    // An instance that neither the save nor the listing has may still be created. If the rollout is
-    // paused, it gets the earlier code, so it is spared.
+    // Neither the save nor the listing has this key, but a call that is in flight may still create
+    // the instance, and replace.ts deletes it then if `has` says so. If the rollout is paused, the
+    // instance gets the code from before the deploy, so it is spared.
     if (version === undefined && !contents.keys.has(key) && now.isPaused) return true
-    // `others` are the versions with other code that may have reached this instance. They begin
-    // above the save's stable version, because a rollout that was paused at that time may have
-    // continued since.
+    // "Other code" is any but that which the class gave out at the time of the save, outside a
+    // canary (`targetsOf(saved)[0]`). `others` are the versions with such code that may have
+    // reached this instance. They begin above the save's stable version, because a rollout that was
+    // paused at that time may have continued since.
     const others = otherVersions(now, key, saved.stable, targetsOf(saved)[0]?.hash)
     // An instance that is gone is spared only if no other code can have reached it.
     if (version === undefined) return others.length === 0
