@@ -22,9 +22,27 @@ import {
   type OnLoadArgs,
   type PluginBuild
 } from 'esbuild'
+import { SANDBOX_ERRORS } from '../../../../sandbox/src/machine/outcome.ts'
+import { LIBRARY_ERRORS } from '../../../dht/local-client/src/errors.ts'
+import { MODEL_ERRORS } from '../../../dht/model/src/errors.ts'
+import { FAILURES } from '../../../dht/model/src/requests/failure.ts'
+import { CALL_ERRORS } from '../../../dht/objects/src/errors.ts'
+import { GATEWAY_ERRORS } from '../../../interfaces/gateway/src/errors/errors.ts'
 
 const ROOT = fileURLToPath(new URL('../../../..', import.meta.url))
 const SOURCES = join(ROOT, 'packages/tools/console/src')
+
+type ErrorTable = Readonly<Record<string, { readonly means: string; readonly advice?: string }>>
+
+/** The errors that requests and handlers can meet. */
+const ERROR_TABLES: readonly ErrorTable[] = [
+  FAILURES,
+  MODEL_ERRORS,
+  LIBRARY_ERRORS,
+  GATEWAY_ERRORS,
+  SANDBOX_ERRORS,
+  CALL_ERRORS
+]
 
 /**
  * The shim in src/worker/node that the workers get in place of each module. The replaced modules
@@ -100,7 +118,7 @@ export async function buildConsole(folder: string): Promise<void> {
     define: {
       TRIALS: JSON.stringify(`console/${nameOf(worker, 'trials')}`),
       WORLD: JSON.stringify(`console/${nameOf(worker, 'world')}`),
-      REMEDIES: JSON.stringify(await readRemedies()),
+      REMEDIES: JSON.stringify(remedies()),
       EXAMPLES: JSON.stringify(await readExamples()),
       COMET: JSON.stringify(await readComet())
     }
@@ -121,20 +139,13 @@ function nameOf({ outputFiles = [] }: BuildResult, entry: string, ending = '.js'
   return names.find((name) => name.startsWith(`${entry}-`) && name.endsWith(ending))
 }
 
-/**
- * What docs/reference/errors.md advises for each code. Its table of requests has a further column
- * before the advice, with the HTTP status. If a code has several rows, the first one counts, which
- * is that for requests.
- */
-async function readRemedies() {
-  const page = await readFile(join(ROOT, 'docs/reference/errors.md'), 'utf8')
-  const rows = page.split('\n').filter((line) => line.startsWith('| <a id='))
+/** The advice for each code. If several tables have some, that of the first counts. */
+function remedies(): Record<string, string> {
+  const advised = ERROR_TABLES.flatMap((table) => Object.entries(table))
   return Object.fromEntries(
-    rows.toReversed().map((row) => {
-      const [, code = ''] = /id="(\w+)"/.exec(row) ?? []
-      const [, , advice = ''] = row.split(' | ').filter((cell) => !/^\d{3}$/.test(cell))
-      return [code, withoutLinks(advice)]
-    })
+    advised
+      .toReversed()
+      .flatMap(([code, { advice }]) => (advice === undefined ? [] : [[code, withoutLinks(advice)]]))
   )
 }
 

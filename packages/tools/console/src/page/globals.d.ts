@@ -6,7 +6,7 @@ declare const TRIALS: string
 /** Path of the web worker with the simulated network. */
 declare const WORLD: string
 
-/** What to do about an error, by its code: from docs/reference/errors.md. */
+/** What to do about an error, by its code: from the packages' tables of errors. */
 declare const REMEDIES: Readonly<Record<string, string>>
 
 /** The objects in examples, the smallest first. */
