@@ -53,7 +53,7 @@ const SLOW: readonly string[] = [
   'packages/measuring/testing/test/{churn,network}.test.ts',
   'packages/node/node/test/cores/memory.test.ts',
   'packages/node/node/test/health/event-monitor.test.ts',
-  'packages/node/topics/test/*.test.ts',
+  'packages/node/topics/test/!(swarm-peers).test.ts',
   'packages/ordered/aso/test/{meaning,packages,visibility}.test.ts',
   'packages/ordered/order/test/{clocks,creation,full-disk,hostile,indexes,limits}.test.ts',
   'packages/tools/{cli,cli-kit}/test/{arguments,dev,settings}.test.ts',
