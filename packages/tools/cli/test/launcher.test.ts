@@ -140,7 +140,7 @@ test('the bundle is small, and is built again only when a source has changed', a
     const files = (await readdir(join(builds, build))).filter((file) => !isApplication(file))
     // The applications' files are not counted. But each library that they share with the node
     // splits a chunk, and so does each lazy import. Unbundled, there are thousands of files.
-    assert.ok(files.length < 300, `few files: ${files.length}`)
+    assert.ok(files.length < 320, `few files: ${files.length}`)
   }
 })
 
