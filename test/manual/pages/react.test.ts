@@ -100,7 +100,7 @@ test('a React application, from the first line to production and back', {
     await post(other, ' ')
     await other.getByText('a note has 1 to 200 characters').waitFor()
     assert.equal(await overlay.count(), 0, 'a refusal is no bug')
-    await change('board.ts', 'id, text, isMine', 'id, text: (text as any).no.such, isMine')
+    await change('board.ts', '      text,', '      text: (text as any).no.such,')
     await overlay.getByText(/list threw TypeError/).waitFor()
     await change('board.ts', '(text as any).no.such', 'text.toUpperCase()')
     await overlay.waitFor({ state: 'detached' })

@@ -297,9 +297,7 @@ it('a namespace that is declared with the keyword `module` is refused, with what
   await assert.rejects(bundled(t, files), { message: /types\.ts.*Use `namespace/ })
 })
 
-/**
- * The types that PARAMETERS use. `far.ts` and `package` do not exist, and `broken.ts` is invalid.
- */
+/** The types that PARAMETERS use. Two of the imported modules do not exist, and one is invalid. */
 const TYPES = `import type { Far } from './far.ts'
   type Colour = 'red' | 'green'
   type Id = string & { brand: 'id' }
