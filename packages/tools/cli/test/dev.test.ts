@@ -70,6 +70,21 @@ test('rows lists the first rows of an ordered object, and says why another has n
   assert.match((await scripted(t, COUNTER, 'rows')).err, /start with --ordered/)
 })
 
+test('an ordered object gets no note about merges, since it never merges', async (t) => {
+  const code = 'export default { n: 0, onMerge() { this.n = Math.random() } }'
+  const notesWith = async (...flags: string[]) => {
+    const err: string[] = []
+    const terminal = { input: Readable.from([]), out() {}, colour: false }
+    await run(['dev', await fileOf(t, code), ...flags], {
+      ...terminal,
+      err: (text) => err.push(text)
+    })
+    return err.filter((line) => line.startsWith('note:'))
+  }
+  assert.equal((await notesWith()).length, 1)
+  assert.deepEqual(await notesWith('--ordered'), [])
+})
+
 test('as chooses the user and the claims', async (t) => {
   const who = 'export default { onGet: ({ user = null, claims = null }) => [user, claims] }'
   const { out } = await scripted(

@@ -191,7 +191,8 @@ async function develop(file: string, options: DevCommand, terminal: Terminal): P
     try {
       if (version instanceof CliError) throw version
       await session.save(version)
-      for (const warning of await check(version)) notify(`note: ${showWarning(file, warning)}`)
+      for (const warning of await check(version, options.ordered))
+        notify(`note: ${showWarning(file, warning)}`)
     } catch (error) {
       notify(explain(error, false))
       if (session.hasCode) notify('the code before it runs on')
