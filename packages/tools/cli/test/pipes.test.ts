@@ -54,7 +54,7 @@ test('import reads pipes, and fails for one that is empty or cut off', UNIX, asy
   assert.equal(cut.isOk, false)
   assert.match(
     cut.err,
-    /line 3: the export was cut off here.*1 object had been imported; to resume, add --after colour/
+    /line 3: the export was cut off here.*at least 1 object had been imported; to resume, add --after colour/
   )
 })
 

@@ -289,6 +289,13 @@ test('the undo of an import takes back exactly the keys that the import has writ
     assert.deepEqual(await valuesOf('there', 'missing'), ['later', 'absent'])
   })
 
+  await t.test('while with --no-save, such an import leaves nothing to undo', async () => {
+    const before = readdirSync(join(folder, 'saves'))
+    await importLines([{ key: 'unsaved', value: 'new' }], '--if-absent', '--no-save')
+    assert.deepEqual(await valuesOf('unsaved'), ['new'])
+    assert.deepEqual(readdirSync(join(folder, 'saves')), before)
+  })
+
   await t.test('as also after a restore of instances with --if-absent', async () => {
     await deploy({ wallet: note(1) })
     for (const id of ['ann', 'ben']) await call(`wallet/${id}`, 'set', 'saved')

@@ -128,7 +128,8 @@ export async function storeObjects(
     const after = upload.doneUpTo
     if (after === options.after && imported === 0) throw error
     const resume = after === undefined ? '' : `; to resume, add --after ${quoted(after)}`
-    throw resumable(error, `${plural(imported, 'object')} had been imported${resume}`, {
+    // The objects that were in flight may have been stored too.
+    throw resumable(error, `at least ${plural(imported, 'object')} had been imported${resume}`, {
       imported,
       after
     })
