@@ -1,5 +1,5 @@
-// The tables of the manual's page on performance: a few rows and columns of what the suites show in
-// full.
+// The tables of the manual's page on performance: a few rows and columns of what the suites print
+// in full. No other page has the tables of these suites.
 import { table } from './figures.ts'
 
 interface Excerpt {
@@ -15,33 +15,38 @@ interface Excerpt {
 }
 
 /** By the name of the suite, which stands in the comment above the table. */
-export const EXCERPTS: Readonly<Record<string, Excerpt>> = {
-  'round-trips': {
-    columns: ['halley', 'hyperdht', 'halley, 5 % of loss', 'hyperdht, 5 % of loss']
-  },
-  hyperswarm: {},
-  dht: {
-    rows: /^[\w-]+$/,
-    columns: [
-      'get p50, ms',
-      'put p50, ms',
-      'gets a second',
-      'puts a second',
-      'a put is',
-      'MB a node'
-    ]
-  },
-  unseen: { rows: /^(a get|a put|its CPU|at rest)/ },
-  bulk: {},
-  storm: {
-    position: 1,
-    rows: /^(values5|etcd5):/,
-    columns: ['% within 300 ms', 'seconds to recover', 'requests', 'failures']
-  },
-  bittorrent: {
-    rows: /^100,000 swarms/,
-    columns: ['tracker', 'a second', 'CPU µs', 'other nodes µs']
-  }
+export const EXCERPTS: Readonly<Record<string, readonly Excerpt[]>> = {
+  'round-trips': [
+    { columns: ['halley', 'hyperdht', 'halley, 5 % of loss', 'hyperdht, 5 % of loss'] }
+  ],
+  hyperswarm: [{}],
+  dht: [
+    {
+      rows: /^[\w-]+$/,
+      columns: [
+        'get p50, ms',
+        'put p50, ms',
+        'gets a second',
+        'puts a second',
+        'a put is',
+        'MB a node'
+      ]
+    },
+    { position: 1, columns: ['halley', 'hyperdht'] }
+  ],
+  unseen: [{ rows: /^(a get|a put|its CPU|the same, cold|at rest)/ }],
+  bulk: [{}],
+  storm: [
+    { rows: /^(values5|etcd5):/, columns: ['peak, requests a second', 'cold peak', 'lost writes'] },
+    {
+      position: 1,
+      rows: /^(values5|etcd5):/,
+      columns: ['% within 300 ms', 'seconds to recover', 'requests', 'failures']
+    }
+  ],
+  bittorrent: [
+    { rows: /^100,000 swarms/, columns: ['tracker', 'a second', 'CPU µs', 'other nodes µs'] }
+  ]
 }
 
 /**

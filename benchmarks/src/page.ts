@@ -1,6 +1,7 @@
-// Regenerates all that shows the results in benchmarks/results: the raw tables in
-// benchmarks/tables, their excerpts and the chart in the manual's page on performance, and the
-// README's table of speed. The prose of that page and of the README is written by hand.
+// Regenerates all that shows the results in benchmarks/results: the tables and the chart of the
+// manual's page on performance, the other suites' pages in benchmarks/tables, and the README's
+// table of speed. A result that is deleted disappears from benchmarks/tables. The prose of the
+// manual and of the README is written by hand.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -14,66 +15,75 @@ import { readSources, summaryOf } from './summary.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 
+const TITLES = {
+  objects: 'always-writable objects',
+  classes: 'classes',
+  clusters: 'clusters',
+  applications: 'the tracker and the servers'
+}
+const INTRODUCTION =
+  '`npm run bench` writes these tables from `benchmarks/results`. [Performance](../../docs/reference/performance.md) has the main figures, and says how to read them.'
+
 const pathOf = (page: string): string => `benchmarks/tables/${page}.md`
 
 /** The generated files, by their paths in the repository. */
-export const PAGES = ['objects', 'classes', 'clusters', 'applications'].map(pathOf)
+export const PAGES = Object.keys(TITLES).map(pathOf)
 export const MANUAL = 'docs/reference/performance.md'
 export const CHART = 'docs/images/calls.svg'
 export const README = 'README.md'
 
-/** A table, and the line below it that says what was measured. */
-const TABLE = '(?:^\\|.*\\n)+\\n_`npm run bench.*'
+/** One or more tables, and the line below them that says what was measured. */
+const TABLES = '(?:(?:^\\|.*\\n)+\\n)+_`npm run bench.*'
 
 /** @param root the folder that the files are written to; tests choose another one */
 export async function renewPage(root = ROOT): Promise<void> {
-  let manual = readFileSync(join(ROOT, MANUAL), 'utf8')
-  const pages = PAGES.map((path) => ({ path, sections: sectionsOf(path) }))
-  for (const [name, { heading, load, page: home = 'objects' }] of Object.entries(SUITES)) {
-    const written = heading === undefined ? undefined : readResult(name)
-    if (written === undefined) continue
-    const title = `## ${heading}`
-    const page =
-      pages.find(({ sections }) => sections.has(title)) ??
-      pages.find(({ path }) => path === pathOf(home))
-    const shown = (await load()).show(written.result)
-    const caption = measured(name, written)
-    page?.sections.set(title, [title, shown, caption].join('\n\n'))
-    const excerpt = EXCERPTS[name]
-    if (excerpt !== undefined)
-      manual = withTable(
-        manual,
-        `<!-- ${name} -->\n\n`,
-        `${excerptOf(shown, excerpt)}\n\n${caption}`
-      )
+  writeFileSync(join(root, MANUAL), await withExcerpts(readFileSync(join(ROOT, MANUAL), 'utf8')))
+  for (const [page, title] of Object.entries(TITLES)) {
+    const parts = [`# Raw tables: ${title}`, INTRODUCTION, ...(await sectionsOf(page))]
+    writeFileSync(join(root, pathOf(page)), `${parts.join('\n\n')}\n`)
   }
-  writeFileSync(join(root, MANUAL), manual)
-  for (const { path, sections } of pages)
-    writeFileSync(join(root, path), `${[...sections.values()].join('\n\n')}\n`)
   const { costs } = (readResult('counters') as Written).result as CountersResult
   writeFileSync(join(root, CHART), drawCalls(costs))
   writeFileSync(join(root, README), withSummary(readFileSync(join(ROOT, README), 'utf8')))
 }
 
-/** Replaces the first table that follows `marker` directly. @throws Error if there is none */
-function withTable(page: string, marker: string, table: string): string {
-  const place = new RegExp(marker + TABLE, 'm')
+async function withExcerpts(manual: string): Promise<string> {
+  let page = manual
+  for (const [name, excerpts] of Object.entries(EXCERPTS)) {
+    const written = readResult(name) as Written
+    const shown = (await SUITES[name]!.load()).show(written.result)
+    const tables = excerpts.map((excerpt) => excerptOf(shown, excerpt))
+    page = withTables(page, `<!-- ${name} -->\n\n`, [...tables, measured(name, written)])
+  }
+  return page
+}
+
+/** The sections of a page in benchmarks/tables: one for each of its suites with a saved result. */
+async function sectionsOf(page: string): Promise<string[]> {
+  const sections = []
+  for (const [name, { section, load }] of Object.entries(SUITES)) {
+    if (section?.page !== page) continue
+    const written = readResult(name)
+    if (written === undefined) continue
+    const shown = (await load()).show(written.result)
+    sections.push([`## ${section.heading}`, shown, measured(name, written)].join('\n\n'))
+  }
+  return sections
+}
+
+/** Replaces the first tables that follow `marker` directly. @throws Error if there are none */
+function withTables(page: string, marker: string, blocks: readonly string[]): string {
+  const place = new RegExp(marker + TABLES, 'm')
   if (!place.test(page))
     throw new Error(`no table with "npm run bench" below it follows "${marker}"`)
-  return page.replace(place, () => marker + table)
+  return page.replace(place, () => marker + blocks.join('\n\n'))
 }
 
 function withSummary(readme: string): string {
   const sources = readSources()
   const machines = [...new Set(Object.values(sources).map(machineOf))].join('; ')
   const caption = `_\`npm run bench -- round-trips dht unseen counters storm=values5,etcd5\`: ${machines}_`
-  return withTable(readme, '', `${summaryOf(sources)}\n\n${caption}`)
-}
-
-/** The text of each section of a page, by its first line. */
-function sectionsOf(path: string): Map<string | undefined, string> {
-  const sections = readFileSync(join(ROOT, path), 'utf8').split(/\n+(?=## )/)
-  return new Map(sections.map((text) => [text.split('\n', 1)[0], text.trimEnd()]))
+  return withTables(readme, '', [summaryOf(sources), caption])
 }
 
 function measured(name: string, written: Written): string {

@@ -27,10 +27,14 @@ export interface Entry {
    * not describe that result.
    */
   readonly isMerged?: boolean
-  /** The heading of the suite's part of benchmarks/tables. Suites without one are not there. */
-  readonly heading?: string
-  /** The page that gets the heading if no page has it yet. Default: `objects`. */
-  readonly page?: 'objects' | 'classes' | 'clusters' | 'applications'
+  /**
+   * Where benchmarks/tables shows the saved result. The suites that the manual shows (excerpts.ts)
+   * have no section, so that a figure stands once.
+   */
+  readonly section?: {
+    readonly page: 'objects' | 'classes' | 'clusters' | 'applications'
+    readonly heading: string
+  }
   load(): Promise<Suite>
 }
 
@@ -41,7 +45,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     input:
       'rows, of one,many,lone,socket,one3,many3,lone3,socket3,10kb,90kb,cores,zod; each takes 1 min, and a choice is not kept',
     isPart: (input) => input !== undefined,
-    heading: 'A busy object',
+    section: { page: 'classes', heading: 'A busy object' },
     load: () => import('./suites/counters.ts')
   },
   compare: {
@@ -58,13 +62,12 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     input:
       'numbers of nodes, by default 3, and names of systems, by default all; with names the result is not kept',
     isPart: (input = '') => /[a-z]/i.test(input),
-    heading: 'Beside other systems',
+    section: { page: 'objects', heading: 'Beside other systems' },
     load: () => import('./suites/peers.ts')
   },
   dht: {
     what: 'the same among 20 nodes, for the hash tables only',
     takes: '13 min',
-    heading: 'Among 20 nodes',
     load: () => import('./suites/dht.ts')
   },
   joins: {
@@ -73,20 +76,19 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     input:
       'numbers of nodes, by default 50, systems, and burst for 100 more at once; with names the result is not kept',
     isPart: (input = '') => /[a-z]/i.test(input),
-    heading: 'Joining',
+    section: { page: 'clusters', heading: 'Joining' },
     load: () => import('./suites/joins.ts')
   },
   load: {
     what: 'latencies and rates with more requests in flight, larger values, more puts, popular keys, fixed rates',
     takes: '5 min',
-    heading: 'Under load',
+    section: { page: 'objects', heading: 'Under load' },
     load: () => import('./suites/load.ts')
   },
   unseen: {
     what: 'what a request costs if its key is far from the node that asks, beside hyperdht',
     takes: '5 min',
     input: 'numbers of nodes, by default 50,200',
-    heading: 'Unseen keys',
     load: () => import('./suites/unseen.ts')
   },
   'round-trips': {
@@ -94,7 +96,6 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     takes: '15 min',
     input: 'the folder of another checkout, which is measured instead; its result is not kept',
     isPart: (input) => input !== undefined,
-    heading: 'Round trips',
     load: () => import('./suites/round-trips.ts')
   },
   'round-trips-nat': {
@@ -103,8 +104,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     input:
       'a round trip, by default 200ms, and the folder of another checkout, which is measured instead; the result is then not kept',
     isPart: (input) => input !== undefined,
-    heading: 'Round trips behind NAT',
-    page: 'clusters',
+    section: { page: 'clusters', heading: 'Round trips behind NAT' },
     load: () => import('./suites/round-trips-nat.ts')
   },
   hyperswarm: {
@@ -112,8 +112,6 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     takes: '4 min',
     input: 'the commit whose package is measured, by default HEAD; the result is then not kept',
     isPart: (input) => input !== undefined,
-    heading: 'A program beside hyperswarm',
-    page: 'clusters',
     load: () => import('./suites/hyperswarm.ts')
   },
   'swarm-bytes': {
@@ -121,32 +119,30 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     takes: '3 min',
     input: 'the commit whose package is measured, by default HEAD; the result is then not kept',
     isPart: (input) => input !== undefined,
-    heading: 'Bytes beside hyperswarm',
-    page: 'clusters',
+    section: { page: 'clusters', heading: 'Bytes beside hyperswarm' },
     load: () => import('./suites/swarm-bytes.ts')
   },
   bulk: {
     what: 'the CPU time of an import, an export and a restore for each value, beside etcd; needs Linux, etcd and etcdctl',
     takes: '2 min',
-    heading: 'Importing',
     load: () => import('./suites/bulk.ts')
   },
   handlers: {
     what: 'what a handler costs in the sandbox, beside plain QuickJS',
     takes: '1 min',
-    heading: 'What a handler costs',
+    section: { page: 'objects', heading: 'What a handler costs' },
     load: () => import('./suites/handlers.ts')
   },
   crdt: {
     what: 'what crdt types add to an update, in CPU and in bytes',
     takes: '3 min',
-    heading: 'Fields that merge by themselves',
+    section: { page: 'objects', heading: 'Fields that merge by themselves' },
     load: () => import('./suites/crdt.ts')
   },
   large: {
     what: 'the CPU time of large values beside etcd, of a large owned key, and of the start of a command',
     takes: '2 min',
-    heading: 'Large requests',
+    section: { page: 'objects', heading: 'Large requests' },
     load: () => import('./suites/large.ts')
   },
   scale: {
@@ -155,20 +151,20 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     input:
       'what to vary, by default nodes,clients,valueBytes; also keys,versions,copies; a choice is not kept',
     isPart: (input) => input !== undefined,
-    heading: 'At scale',
+    section: { page: 'objects', heading: 'At scale' },
     load: () => import('./suites/scale.ts')
   },
   footprint: {
     what: 'what a node uses when idle, with many objects, and to start',
     takes: '11 min',
     input: 'a number of objects, by default 1000000',
-    heading: 'At rest',
+    section: { page: 'clusters', heading: 'At rest' },
     load: () => import('./suites/footprint.ts')
   },
   setups: {
     what: 'calls of always-writable classes and between distant nodes, and the pause after a leader dies; needs wrk and etcd',
     takes: '3 min',
-    heading: 'Distance and failover',
+    section: { page: 'classes', heading: 'Distance and failover' },
     load: () => import('./suites/setups.ts')
   },
   rooms: {
@@ -176,13 +172,13 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     takes: '14 min',
     input: 'parts, of moves,broadcast,keystrokes; a choice is not kept',
     isPart: (input) => input !== undefined,
-    heading: 'Rooms',
+    section: { page: 'classes', heading: 'Rooms' },
     load: () => import('./suites/rooms.ts')
   },
   ordered: {
     what: 'ordered objects: the time of a failover, and of a read between distant nodes',
     takes: '2 min',
-    heading: 'Ordered objects',
+    section: { page: 'classes', heading: 'Ordered objects' },
     load: () => import('./suites/ordered.ts')
   },
   storm: {
@@ -191,8 +187,6 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     input:
       'rows, by default values5,objects5,class5,values20,ring20,etcd5; also open5,values50; the other saved rows stay',
     isMerged: true,
-    heading: 'Slow nodes and surges',
-    page: 'clusters',
     load: () => import('./suites/storm.ts')
   },
   moves: {
@@ -201,79 +195,78 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     input:
       'a number of keys, by default 40000, xor or ring, and the folder of another checkout, which is measured instead; the result is then not kept',
     isPart: (input) => input !== undefined,
-    heading: 'Moving copies',
-    page: 'clusters',
+    section: { page: 'clusters', heading: 'Moving copies' },
     load: () => import('./suites/moves.ts')
   },
   restarts: {
     what: 'how soon ordered objects serve again after all five nodes were killed, and after a partition; needs nft',
     takes: '7 min',
-    heading: 'After a restart of all nodes',
+    section: { page: 'clusters', heading: 'After a restart of all nodes' },
     load: () => import('./suites/restarts.ts')
   },
   classes: {
     what: 'classes: the disk of an instance, and a rollout under load and through a partition',
     takes: '18 min',
     input: 'a number of instances, by default 100000',
-    heading: 'Classes',
+    section: { page: 'classes', heading: 'Classes' },
     load: () => import('./suites/classes.ts')
   },
   workflows: {
     what: 'steps a second of workflows beside Temporal, and the cost of the last step of a long run; needs temporal',
     takes: '7 min',
-    heading: 'Workflows',
+    section: { page: 'classes', heading: 'Workflows' },
     load: () => import('./suites/workflows.ts')
   },
   sleeping: {
     what: 'the memory and CPU of three nodes with many sleeping runs of a workflow',
     takes: '9 min',
     input: 'a number of runs, by default 100000',
-    heading: 'Sleeping runs',
+    section: { page: 'classes', heading: 'Sleeping runs' },
     load: () => import('./suites/sleeping.ts')
   },
   heavy: {
     what: 'a call that sorts 50,000 records, short calls beside endless ones, and keystrokes on a cached Yjs document; needs Linux',
     takes: '8 min',
-    heading: 'Heavy calls',
+    section: { page: 'classes', heading: 'Heavy calls' },
     load: () => import('./suites/heavy.ts')
   },
   shares: {
     what: 'the latency of a page’s visitors while one of them sends the most expensive requests',
     takes: '6 min',
-    heading: 'A heavy visitor',
+    section: { page: 'clusters', heading: 'A heavy visitor' },
     load: () => import('./suites/shares.ts')
   },
   rows: {
     what: 'the cost of adding a row to a small and to a large object',
     takes: '4 min',
-    heading: 'Rows',
+    section: { page: 'classes', heading: 'Rows' },
     load: () => import('./suites/rows.ts')
   },
   indexes: {
     what: 'a page of an index beside an ordered read, and a build under load; needs Linux',
     takes: '6 min',
     input: 'a number of instances, by default 50000',
-    heading: 'Indexes',
+    section: { page: 'classes', heading: 'Indexes' },
     load: () => import('./suites/indexes.ts')
   },
   reads: {
     what: 'a call that reads another instance, beside two calls',
     takes: '3 min',
-    heading: 'Reading another instance',
+    section: { page: 'classes', heading: 'Reading another instance' },
     load: () => import('./suites/reads.ts')
   },
   replacement: {
     what: 'the time and memory in which a new member copies a large object while it is written',
     takes: '27 min',
     input: 'megabytes of the object, by default 1000',
-    heading: 'Replacing a member',
+    section: { page: 'clusters', heading: 'Replacing a member' },
     load: () => import('./suites/replacement.ts')
   },
   soak: {
     what: 'whether memory or open files grow under a steady load, and whether old nodes are slower than new ones',
     takes: '33 min',
     input: 'a number of minutes, by default 30',
-    heading: 'Over time',
+    section: { page: 'clusters', heading: 'Over time' },
     load: () => import('./suites/soak.ts')
   },
   size: {
@@ -283,33 +276,30 @@ export const SUITES: Readonly<Record<string, Entry>> = {
       'numbers of keys, by default 100000,1000000, and a folder that keeps the filled databases for the next run; with numbers the result is not kept',
     isPart: (input = '') => /(^|,)\s*\d+\s*(,|$)/.test(input),
     isMerged: true,
-    heading: 'A million keys',
-    page: 'clusters',
+    section: { page: 'clusters', heading: 'A million keys' },
     load: () => import('./suites/size.ts')
   },
   bittorrent: {
     what: 'announcements and queries that a BitTorrent gateway answers, beside opentracker if it is installed',
     takes: '5 min',
-    heading: 'BitTorrent gateway',
     load: () => import('./suites/bittorrent.ts')
   },
   'light-tracker': {
     what: 'the CPU time of an announcement at a low rate, cold and warm, beside opentracker if it is installed; needs Linux',
     takes: '2 min',
-    heading: 'A lightly loaded tracker',
-    page: 'applications',
+    section: { page: 'applications', heading: 'A lightly loaded tracker' },
     load: () => import('./suites/light-tracker.ts')
   },
   policies: {
     what: 'CPU that a tracker object adds to an announcement, in swarms of three sizes; needs Linux',
     takes: '70 s',
-    heading: 'Tracker objects',
+    section: { page: 'applications', heading: 'Tracker objects' },
     load: () => import('./suites/policies.ts')
   },
   mainline: {
     what: 'CPU of lightly loaded and busy gateways for queries of BitTorrent’s DHT, beside libtorrent; needs python3-libtorrent',
     takes: '3 min',
-    heading: 'Mainline DHT',
+    section: { page: 'applications', heading: 'Mainline DHT' },
     load: () => import('./suites/mainline.ts')
   },
   swarms: {
@@ -317,19 +307,19 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     takes: '7 min',
     input: 'rows, of one,three and plain,policy and udp,http,dht; a choice is not kept',
     isPart: (input) => input !== undefined,
-    heading: 'An overloaded gateway',
+    section: { page: 'applications', heading: 'An overloaded gateway' },
     load: () => import('./suites/swarms.ts')
   },
   'web-cache': {
     what: 'requests a second of `halley serve web-cache` beside nginx; needs wrk and nginx',
     takes: '1 min',
-    heading: 'Web cache',
+    section: { page: 'applications', heading: 'Web cache' },
     load: () => import('./suites/web-cache.ts')
   },
   archive: {
     what: 'backups and restores of `halley serve archive` beside `rclone serve restic`; needs restic and rclone',
     takes: '1 min',
-    heading: 'Archive',
+    section: { page: 'applications', heading: 'Archive' },
     load: () => import('./suites/archive.ts')
   },
   watchers: {
@@ -337,7 +327,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     takes: '1 min',
     input: 'the cards of the value, which take about 110 bytes each; default: 710',
     isPart: (input) => input !== undefined,
-    heading: 'Watchers',
+    section: { page: 'objects', heading: 'Watchers' },
     load: () => import('./suites/watchers.ts')
   },
   topics: {
@@ -350,7 +340,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     takes: '10 min',
     input: 'rows, and interfaces of library,client,http,command,testing,etcd; a choice is not kept',
     isPart: (input) => input !== undefined,
-    heading: 'Every feature',
+    section: { page: 'objects', heading: 'Every feature' },
     load: () => import('./suites/breadth.ts')
   },
   duel: {

@@ -1,4 +1,4 @@
-// The README's table of speed: an excerpt of the results that the manual shows in full.
+// The README's table of speed: headline figures of the published tables.
 //
 // Each row shows one event, in which all systems do the same work, at the same time or in turns.
 // That rules out the puts of the suite `dht`, which only Halley writes to disk, and the round trips

@@ -5,6 +5,7 @@ import { mkdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { temporaryFolder } from '../../test/support/folder.ts'
+import { EXCERPTS } from '../src/excerpts.ts'
 import { CHART, MANUAL, PAGES, README, renewPage } from '../src/page.ts'
 import { SUITES } from '../src/suites.ts'
 
@@ -42,9 +43,16 @@ test('a suite that fails does not keep the next one from running', () => {
   assert.match(stderr, /peers=reddis has failed.*none is not a list of rows/s)
 })
 
+test('no suite is shown both in the manual and in benchmarks/tables', () => {
+  const twice = Object.keys(EXCERPTS).filter((name) => SUITES[name]!.section !== undefined)
+  assert.deepEqual(twice, [])
+})
+
 test('each bar of the chart is a rate in the table that the chart cites', () => {
   const read = (path: string) => readFileSync(join(import.meta.dirname, '../..', path), 'utf8')
-  const table = read('benchmarks/tables/classes.md').split('\n## ')[1]!
+  const table = read('benchmarks/tables/classes.md')
+    .split('\n## ')
+    .find((section) => section.startsWith('A busy object'))!
   const rates = [...read(CHART).matchAll(/>(?:Halley|workerd|etcd) ([\d,]*\d)/g)].map(
     ([, rate]) => rate
   )

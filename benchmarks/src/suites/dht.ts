@@ -19,7 +19,7 @@ export function bench(_input?: string, isShort = false): Promise<PeersResult> {
 
 export function show({ networks, rounds }: PeersResult): string {
   return [
-    `This is [the same comparison](#beside-other-systems), in ${rounds} rounds. Each node of Halley still knows all others, so it needs no lookup, as it would for an [unseen key](clusters.md#unseen-keys).`,
+    `This is the comparison of the suite \`peers\` among ${NODES} nodes, in ${rounds} rounds. Each node of Halley still knows all others, so it needs no lookup, as it would in the suite \`unseen\`.`,
     ...networks.flatMap((network) => [tableOf(network), cpuOf(network)])
   ].join('\n\n')
 }

@@ -121,7 +121,7 @@ export function show({ objects, idle, bytesPerObject, start }: FootprintResult):
     'start with all objects, ms': times(start.all)
   }
   return [
-    `The rows at rest are of one \`halley start\` in a network of three, in ${ROUNDS.idle} rounds of ${WATCH_SECONDS} s. [Unseen keys](#unseen-keys) has the CPU of nodes that share a process. The other rows are of a single node with ${count(objects)} active objects, which starts ${ROUNDS.starts} times.`,
+    `The rows at rest are of one \`halley start\` in a network of three, in ${ROUNDS.idle} rounds of ${WATCH_SECONDS} s. [Unseen keys](../../docs/reference/performance.md#unseen-keys) has the CPU of nodes that share a process. The other rows are of a single node with ${count(objects)} active objects, which starts ${ROUNDS.starts} times.`,
     table(['', 'a node takes'], Object.entries(takes))
   ].join('\n\n')
 }

@@ -91,7 +91,7 @@ export function show({
     )
   ])
   return [
-    `${machines * nodesEach} nodes run on ${machines} machines, which are ${ROUND_TRIP_MS} ms apart. Each request comes from a new visiting node, a second after it has joined. A figure is the median of ${samples} requests, with the least and the most. All nodes keep their data in memory, and only Halley has objects with code. kad-dht runs on its own, without libp2p’s pings, which would use up the cores. [The overlay](../../docs/internals/overlay.md#round-trips) says what the round trips are spent on.`,
+    `${machines * nodesEach} nodes run on ${machines} machines, which are ${ROUND_TRIP_MS} ms apart. Each request comes from a new visiting node, a second after it has joined. A figure is the median of ${samples} requests, with the least and the most. All nodes keep their data in memory, and only Halley has objects with code. kad-dht runs on its own, without libp2p’s pings, which would use up the cores.`,
     table(['round trips', ...heads], rows)
   ].join('\n\n')
 }

@@ -220,7 +220,7 @@ export function show(result: ScaleResult): string {
     ])
   })
   return [
-    `This table shows what one request costs all nodes together, in milliseconds of CPU and in bytes sent. ${meaningOfSpread(ROUNDS)} Factors are relative to the first row of each group. Unless a row says otherwise, 3 nodes hold ${count(PLAIN.count)} objects of ${PLAIN.valueBytes} bytes, and ${IN_FLIGHT} requests are in flight. A put creates an object. Larger networks need [lookups](clusters.md#unseen-keys).`,
+    `This table shows what one request costs all nodes together, in milliseconds of CPU and in bytes sent. ${meaningOfSpread(ROUNDS)} Factors are relative to the first row of each group. Unless a row says otherwise, 3 nodes hold ${count(PLAIN.count)} objects of ${PLAIN.valueBytes} bytes, and ${IN_FLIGHT} requests are in flight. A put creates an object. Larger networks need [lookups](../../docs/reference/performance.md#unseen-keys).`,
     table(['', 'get: CPU ms', '', 'sent', 'put: CPU ms', '', 'sent'], lines)
   ].join('\n\n')
 }

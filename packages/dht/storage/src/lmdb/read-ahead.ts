@@ -11,7 +11,7 @@
 //   a cold page cache   After a reboot, a database that fits into memory is loaded fastest from
 //                       front to back. `preload` does that.
 //
-// benchmarks/tables/clusters.md has the measurements.
+// The price is a slower scan from the disk just after a compaction, when the pages lie in order.
 import { open, stat } from 'node:fs/promises'
 import { totalmem } from 'node:os'
 import { WALK_BYTES } from './check.ts'
