@@ -45,6 +45,8 @@ test('a column that may change the meaning of a row is refused, and a note is no
       'online false',
       'is_down true',
       'type 0',
+      'open true',
+      'still_up yes',
       'note Offline'
     ],
     ...[

@@ -29,6 +29,8 @@ test('the forms in which people save round trips give the same matrix', (t) => {
     'pairs with the index of pandas': ',from,to,rtt\n0,a,b,40.5\n1,a,c,1200.0\n2,b,c,95.0\n',
     'pairs with more columns, in seconds':
       'RTT (s),date,src,dst\n0.0405,x,a,b\n1.2,x,a,c\n0.095,x,b,c\n',
+    'a unit amid the corner':
+      'rtt (s) from/to,a,b,c\na,0,0.0405,1.2\nb,0.0405,0,0.095\nc,1.2,0.095,0\n',
     'a unit in the corner': 'rtt (s),a,b,c\na,0,0.0405,1.2\nb,0.0405,0,0.095\nc,1.2,0.095,0\n',
     'a unit in camel case': 'src,dst,rttSeconds\na,b,0.0405\na,c,1.2\nb,c,0.095\n',
     'a title that names no unit': `Ping of host(s) in US cities every 5 seconds\n${MATRIX}`,

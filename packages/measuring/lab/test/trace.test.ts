@@ -80,6 +80,7 @@ it('refuses what it would have to guess, and names the file, the line and the ca
       'Sessions in hours\nnode,start,end\na,0,9',
       /:1: a title names the unit 'hours'.*start \(min\)/
     ],
+    ['# peer joined uptime\na 5 9', /:1: this comment seems to name a duration; name the columns/],
     ['a,1700000000000,', /:1: .* is too large; .* start \(ms\)/],
     ['a,1801430001,1.80144E+09', /'1\.80144E\+09' in column 3 is a rounded Unix time/],
     ['a;1.800;5.400', /'1\.800' in column 2 may have decimals or a thousands separator/],

@@ -219,6 +219,12 @@ export function unitOf(word: string): number | undefined {
   return 'value' in outcome ? outcome.value : undefined
 }
 
+/** The units that a title names. `US` is taken for the country, and not for microseconds. */
+export function unitsIn(title: string): string[] {
+  const words = title.match(UNIT_IN_TITLE) ?? []
+  return words.filter((word) => word !== 'US' && unitOf(word) !== undefined)
+}
+
 /**
  * Refuses a title that names a unit other than the one in which the table's numbers would be read.
  * @param example a header that names a unit
@@ -226,9 +232,7 @@ export function unitOf(word: string): number | undefined {
  */
 export function checkTitles({ titles }: DataTable, unitMs: number, example: string): void {
   for (const [at, title] of titles.entries()) {
-    const words = title.match(UNIT_IN_TITLE) ?? []
-    // `US` is taken for the country, and not for microseconds.
-    const word = words.find((one) => one !== 'US' && (unitOf(one) ?? unitMs) !== unitMs)
+    const word = unitsIn(title).find((one) => unitOf(one) !== unitMs)
     if (word !== undefined)
       throw new TableError(
         at + 1,

@@ -18,6 +18,8 @@ const IS_STATE = anyOf(`${ONLINE}|true|false|yes|no|lost|ended|censored`)
  */
 const DOUBTS: readonly (readonly [names: RegExp, matters: (cell: string) => boolean])[] = [
   [anyOf(''), (cell) => isQuantity(cell) || isDate(cell) || IS_STATE.test(cell)],
+  // These may say that a session has not ended.
+  [anyOf(`(?:is)?open|still(?:${ONLINE}|running)`), () => true],
   [
     anyOf(`(?:is)?(?:${ONLINE})|state|status|event|eventtype|availability`),
     (cell) => !IS_ONLINE.test(cell)

@@ -31,7 +31,8 @@ import {
   type Shape,
   tableIn,
   timeReader,
-  unitOf
+  unitOf,
+  unitsIn
 } from './data-file.ts'
 import { linesOf, readDataText } from './data-text.ts'
 import { checkIgnored } from './ignored-columns.ts'
@@ -271,7 +272,7 @@ function asMatrix(table: DataTable, format: Format): Measured | undefined {
       'half a matrix needs 0 on its diagonal, or the names of its hosts'
     )
 
-  const unitMs = hasBothNames ? unitOf(lastWordOf(corner)) : undefined
+  const unitMs = hasBothNames ? unitOf(unitsIn(corner)[0] ?? lastWordOf(corner)) : undefined
   const { read, unit } = tripReader(
     table,
     format,

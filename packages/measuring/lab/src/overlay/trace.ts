@@ -77,6 +77,8 @@ const END = ['end', 'last_seen']
 const DURATION = ['duration']
 /** The states of a crawl's sessions, and other words for a node that was online. */
 const STATE = /^(?:|open|ended|lost|closed|up|online|available)$/
+/** A comment that names the columns, with a duration as the third: `# peer joined uptime`. */
+const DURATION_IN_COMMENT = /^#\W*\w+\W+\w+\W+(?:dur|duration|len|length|lifetime|uptime)\b/i
 
 const SHAPE: Shape = {
   isHeader: (cells) =>
@@ -158,9 +160,13 @@ function fromTable(table: DataTable): Reading {
 }
 
 /** @throws TableError */
-function columnsOf({ start: first }: DataTable): Columns {
-  if (!first.isHeader && first.cells.length >= 3)
+function columnsOf({ start: first, titles }: DataTable): Columns {
+  if (!first.isHeader && first.cells.length >= 3) {
+    const at = titles.findIndex((title) => DURATION_IN_COMMENT.test(title))
+    if (at >= 0)
+      throw new TableError(at + 1, `this comment seems to name a duration; ${SHAPE.advice}`)
     return { node: { at: 0 }, start: { at: 1 }, end: { at: 2 }, isDuration: false }
+  }
   const [node, start, until, duration] = [NODE, START, END, DURATION].map((names) =>
     columnNamed(first, names)
   )
