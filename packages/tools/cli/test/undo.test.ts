@@ -1,7 +1,9 @@
 // halley undo and halley restore after a migration that destroys data, and scheduled backups.
 import '../../../../test/support/warm-sandbox.ts'
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { thinnedOut } from '@halley/exports'
@@ -241,7 +243,7 @@ test('undo returns to a partial rollout, brings back a removed class, and takes 
 })
 
 test('the undo of an import takes back exactly the keys that the import has written', async (t) => {
-  const { folder, node, attempt, halley, deploy, call, ids } = await project(t)
+  const { folder, saves, node, url, attempt, halley, deploy, call, ids } = await project(t)
   const file = join(folder, 'lines.jsonl')
   const importLines = (lines: object[], ...flags: string[]) => {
     writeFileSync(file, lines.map((line) => JSON.stringify(line)).join('\n'))
@@ -276,6 +278,73 @@ test('the undo of an import takes back exactly the keys that the import has writ
     await node.set('short', 'fresh')
     await undo()
     assert.deepEqual(await valuesOf('short', 'twice'), ['fresh', 'absent'])
+  })
+
+  const proxy = await startProxy(t, url)
+  /** Imports through the proxy. Returns the exit code. */
+  const importFrom = async (source: string, lines: object[], ...flags: string[]) => {
+    const writing = writeFile(source, lines.map((line) => `${JSON.stringify(line)}\n`).join(''))
+    if (source === file) await writing
+    const importing = captured('import', source, ...flags, '--saves', saves, '--node', proxy.url)
+    return (await Promise.all([importing, writing]))[0].code
+  }
+  /** The second line is sent only after the first has been answered, because they share a key. */
+  const twoBatches = (key: string, ...later: object[]) => [
+    { key, value: 'new' },
+    { key, value: 'new' },
+    ...later
+  ]
+  const refuseImports = () => {
+    proxy.handle = (path, response, pass) => {
+      if (path !== '/v1/import') return pass()
+      const error = { code: 'STORAGE_EXCEEDED', message: 'full' }
+      response.writeHead(507, { 'content-type': 'application/json' }).end(JSON.stringify({ error }))
+    }
+  }
+
+  await t.test('nor any that a failed import has not reached', async () => {
+    refuseImports()
+    assert.equal(await importFrom(file, twoBatches('refused', { key: 'unreached', value: 1 })), 1)
+    await node.set('unreached', 'fresh')
+    await undo()
+    assert.deepEqual(await valuesOf('unreached'), ['fresh'])
+  })
+
+  for (const kind of process.platform === 'win32' ? ['file'] : ['file', 'pipe'])
+    await t.test(`also if the import of a ${kind} was resumed`, async () => {
+      const source = kind === 'file' ? file : join(folder, 'pipe')
+      if (kind === 'pipe') execFileSync('mkfifo', [source])
+      const [first, second, stale] = [`${kind} 1`, `${kind} 2`, `${kind} 3`]
+      for (const key of [first, second]) await node.set(key, 'old')
+      const later = [
+        { key: second, value: 'new' },
+        { key: stale, value: 'stale', expiresAt: 1 }
+      ]
+      proxy.handle = (path, _response, pass) => {
+        if (path === '/v1/import') refuseImports()
+        pass()
+      }
+      const lines = twoBatches(first, { key: first, value: 'new' }, ...later)
+      assert.equal(await importFrom(source, lines), 1)
+      proxy.handle = (_path, _response, pass) => pass()
+      assert.equal(await importFrom(source, lines, '--after', first), 0)
+      assert.deepEqual(await valuesOf(first, second), ['new', 'new'])
+      await node.set(stale, 'fresh')
+      await undo()
+      assert.deepEqual(await valuesOf(first, second, stale), ['old', 'old', 'fresh'])
+    })
+
+  await t.test('also those that were in flight when it was interrupted', async () => {
+    proxy.handle = (path, _response, pass) => {
+      // A real signal might arrive after the answer.
+      if (path === '/v1/import?ifNoneMatch=*') process.listeners('SIGINT').at(-1)!('SIGINT')
+      pass()
+    }
+    const lines = ['x', 'y'].map((key) => ({ key, value: 1 }))
+    assert.notEqual(await importFrom(file, lines, '--if-absent'), 0)
+    assert.deepEqual(await valuesOf('x', 'y'), [1, 1])
+    await undo()
+    assert.deepEqual(await valuesOf('x', 'y'), ['absent', 'absent'])
   })
 
   await t.test('and with --if-absent, only those that it has added', async () => {

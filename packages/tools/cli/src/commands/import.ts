@@ -7,23 +7,17 @@ import {
   Contents,
   checkImport,
   deployedClasses,
-  isReserved,
-  type Line,
-  markedKeyOf,
   noticingMistakes,
   notingCancelled,
-  notingWritten,
   prepareInstances,
   Review,
   readExport,
-  type Save,
   type SaveOptions,
   type Selection,
   type StoreOptions,
-  saveFirst,
-  scopeToSave,
   storeObjects,
   upgradingAgain,
+  WrittenKeys,
   withSaveOptions,
   withStoreOptions
 } from '@halley/exports'
@@ -62,16 +56,10 @@ export function addImport(program: Command, terminal: Terminal): void {
             warn(
               `the present onUpgrade of ${name} runs on the imported instances; "halley restore" brings back their code, too`
             )
-        // The objects that the import replaces are saved first, for `halley undo`. A resumed import
-        // has its save already, except with --if-absent, where that lists only the keys added so
-        // far.
-        const isSaved = options.after === undefined || options.ifAbsent
+        // The objects that the import replaces are saved first, for `halley undo`.
         const scope = { classes: [], keys: contents?.keys ?? ('unknown' as const) }
-        let save: Save | undefined
-        const saveNow = async () => {
-          save = await saveFirst('import', scopeToSave(scope, options), options, terminal)
-        }
-        if (isSaved) await saveNow()
+        const written = new WrittenKeys('import', scope, options, terminal)
+        const save = await written.begin()
         const review = new Review({ ...options, keys }, terminal, save !== undefined)
         if (contents) await review.checkFile(read, contents)
         await addClasses?.()
@@ -79,15 +67,12 @@ export function addImport(program: Command, terminal: Terminal): void {
         // A resumed import may have to store its ordered objects again. It saves them first.
         const resumption = {
           hasTimers: contents?.hasTimers ?? true,
-          beforeRepeat: options.ifAbsent ? undefined : saveNow
+          beforeRepeat: options.ifAbsent ? undefined : () => written.save()
         }
-        // A pipe had no first pass, so it is reviewed as it arrives, and its keys are added to the
-        // save. With --if-absent, `notingWritten` adds only those that were stored.
-        const noted = contents
-          ? lines
-          : noting(review.checkingPipe(lines), () => (options.ifAbsent ? undefined : save))
+        // A pipe had no first pass, so it is reviewed as it arrives.
+        const noted = contents ? lines : written.listing(review.checkingPipe(lines))
         await notingCancelled(save, options, terminal, () =>
-          notingWritten(save, options, (onOutcome) =>
+          written.noting((onOutcome) =>
             storeObjects(noted, { ...options, keys, onOutcome }, terminal, resumption)
           )
         )
@@ -99,19 +84,4 @@ export function addImport(program: Command, terminal: Terminal): void {
     'halley import monday.jsonl greeting colour --if-absent',
     'gunzip < monday.jsonl.gz | halley import -'
   )
-}
-
-/**
- * Adds the key of each imported object to the save for `halley undo`. The keys in a pipe are known
- * only as they arrive.
- */
-async function* noting(
-  lines: AsyncIterable<Line>,
-  save: () => Save | undefined
-): AsyncGenerator<Line> {
-  for await (const line of lines) {
-    if ('object' in line && !isReserved(markedKeyOf(line.object)))
-      save()?.noteKeys([markedKeyOf(line.object)])
-    yield line
-  }
 }

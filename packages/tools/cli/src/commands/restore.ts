@@ -22,7 +22,6 @@ import {
   type Line,
   noticingMistakes,
   notingCancelled,
-  notingWritten,
   prepareInstances,
   type Read,
   Review,
@@ -30,12 +29,11 @@ import {
   renumbered,
   type Selection,
   type StoreOptions,
-  saveFirst,
-  scopeToSave,
   showCode,
   storeObjects,
   targetsOf,
   upgradingAgain,
+  WrittenKeys,
   withQuestion,
   withSaveOptions,
   withStoreOptions
@@ -138,11 +136,10 @@ async function restore(
   for (const { hash } of earlier.flatMap(targetsOf)) await contents.source(hash)
   const warn = (text: string) => terminal.err(`halley: ${text}`)
   const addClasses = await prepareInstances(readIntact, selection, contents, retries, warn)
-  // The objects that the restore replaces are saved first, for `halley undo`. A resumed restore has
-  // its save already, except with --if-absent, where that lists only the keys added so far.
+  // The objects that the restore replaces are saved first, for `halley undo`.
   const scope = { classes: [], code: upgrading, keys: contents.keys }
-  const save = () => saveFirst('restore', scopeToSave(scope, options), options, terminal)
-  const saved = options.after === undefined || options.ifAbsent ? await save() : undefined
+  const written = new WrittenKeys('restore', scope, options, terminal)
+  const saved = await written.begin()
   const review = new Review(options, terminal, saved !== undefined)
   await review.checkFile(readIntact, contents)
   await addClasses()
@@ -151,11 +148,11 @@ async function restore(
     terminal.out(`${view.name} has got an onUpgrade since, so ${showCode(view, upgrading[at])}`)
   const resumption = {
     hasTimers: contents.hasTimers,
-    beforeRepeat: options.ifAbsent ? undefined : save
+    beforeRepeat: options.ifAbsent ? undefined : () => written.save()
   }
   const restored = renumbered(noticingMistakes(read(selection), retries, warn), await classes())
   await notingCancelled(saved, options, terminal, () =>
-    notingWritten(saved, options, (onOutcome) =>
+    written.noting((onOutcome) =>
       storeObjects(restored, { ...options, onOutcome }, terminal, resumption)
     )
   )

@@ -6,6 +6,7 @@
 // sends last. If timers have run before an import is resumed, the ordered objects are stored again
 // (`isRepeating`).
 
+import { setTimeout } from 'node:timers/promises'
 import {
   asJson,
   CliError,
@@ -31,6 +32,9 @@ const IN_FLIGHT_BYTES = 16 * 1024 * 1024
 
 /** A batch has more than BATCH_OBJECTS only while it is smaller than this. */
 const SMALL_BATCH_BYTES = 1024 * 1024
+
+/** An interrupted import waits this long for the answers about the objects in flight. */
+const SETTLE_MS = 5_000
 
 export interface ObjectToStore {
   readonly key: string
@@ -94,7 +98,8 @@ interface StoreCounts {
   expired: number
 }
 
-export type Outcome = keyof StoreCounts
+/** `unknown`: the object has failed or got no answer, and may be stored all the same. */
+export type Outcome = keyof StoreCounts | 'unknown'
 
 /** Stores the objects, and prints how many. @throws CliError */
 export async function storeObjects(
@@ -118,6 +123,7 @@ export async function storeObjects(
     await Promise.race([upload.all(objects), interrupted])
     await Promise.race([sends.finish(upload.hasKeptOrdered), interrupted])
   } catch (error) {
+    await upload.abandon(error)
     sends.abandon()
     if (sends.hasBegun)
       throw resumable(
@@ -128,7 +134,7 @@ export async function storeObjects(
     const after = upload.doneUpTo
     if (after === options.after && imported === 0) throw error
     const resume = after === undefined ? '' : `; to resume, add --after ${quoted(after)}`
-    // The objects that were in flight may have been stored too.
+    // The objects that got no answer may have been stored too.
     throw resumable(error, `at least ${plural(imported, 'object')} had been imported${resume}`, {
       imported,
       after
@@ -236,6 +242,13 @@ class Upload {
     if (this.#failure !== undefined) throw this.#failure.error
   }
 
+  /** Starts no further object, and reports the outcomes of those in flight, for an undo. */
+  async abandon(error: unknown): Promise<void> {
+    this.#failure ??= { error }
+    await Promise.race([this.#drain(), setTimeout(SETTLE_MS, undefined, { ref: false })])
+    for (const { object } of this.#unfinished.keys()) this.#onOutcome?.(object, 'unknown')
+  }
+
   get #isFull(): boolean {
     const isCheap = this.#hasOnlyValues && this.#bytes < SMALL_BATCH_BYTES
     const most = isCheap && !this.#batches.hasFailed ? BATCH_VALUES : BATCH_OBJECTS
@@ -272,7 +285,7 @@ class Upload {
   }
 
   // An import runs no handler and replaces what is there, so it is idempotent.
-  async #send(json: Buffer): Promise<Outcome> {
+  async #send(json: Buffer): Promise<keyof StoreCounts> {
     const batched = await this.#batches.send(json)
     if (batched !== undefined) this.#retries.answered()
     if (batched?.error?.code === 'PRECONDITION_FAILED') return 'kept'

@@ -92,6 +92,8 @@ export interface About {
   /** Why the save's sends may not agree with its objects. Absent if there is no such risk. */
   readonly flaw?: string | undefined
   readonly objects: number
+  /** Whether the save has all objects, because its keys came from a pipe. */
+  readonly isOfPipe?: true
   readonly isUndone?: true
 }
 
@@ -153,11 +155,15 @@ export class Save {
 
   /** The marked keys that the import or the restore has written. */
   async keys(): Promise<Set<string>> {
+    return (await this.listedKeys()).difference(await this.noted('skipped'))
+  }
+
+  async listedKeys(): Promise<Set<string>> {
     const keys = new Set<string>()
     if (existsSync(this.#keysFile))
       for await (const line of linesOf(bytesOf(this.#keysFile)))
         if (line !== '') keys.add(JSON.parse(line))
-    return keys.difference(await this.noted('skipped'))
+    return keys
   }
 
   async noted(list: List): Promise<Set<string>> {
@@ -254,7 +260,8 @@ export async function saveFirst(
     cluster: await clusterOf(options, retries),
     classes,
     code,
-    objects: 0
+    objects: 0,
+    ...(scope.keys === 'unknown' && { isOfPipe: true as const })
   }
   const save = new Save(
     options.saves,
