@@ -77,7 +77,7 @@ async function raiseRevision(ask: Ask, group: number, above: number): Promise<nu
 }
 
 /**
- * Corrects the revision in a group's status. A status poll knows only the length of the log. The
+ * Corrects the revision in a group's status. A status poll may know only the log's length. The
  * leader knows how far an import has raised the revisions, so it is asked, for at most LEADER_MS.
  */
 export async function withRaisedRevision(ask: Ask, view: GroupView): Promise<GroupView> {

@@ -61,6 +61,7 @@ import { Background } from './indexes/background.ts'
 import { askAllGroups } from './indexes/fan-out.ts'
 import type { AnyIndexQuestion, IndexAnswer, IndexCatalog } from './indexes/format.ts'
 import { IndexServer } from './indexes/server.ts'
+import { Positions } from './objects/revisions.ts'
 import type { OrderedEvent } from './objects/run.ts'
 import { Sweeps } from './objects/sweeps.ts'
 import { ORDER_COUNTS } from './options.ts'
@@ -203,7 +204,12 @@ export class Order {
       router: this.#router,
       groupSet,
       now: init.now,
-      isTrusted: init.mayExport
+      isTrusted: init.mayExport,
+      positionOf: (group, epoch, index) => {
+        const member = this.#members?.groupOf(group)
+        if (member === undefined || this.#members?.epochOf(group) !== epoch) return undefined
+        return new Positions(member, epoch, member.raft.log.last.index).of(index)
+      }
     })
     this.watches = new Watches({ router: this.#router, groupSet, onChange: init.onChange })
     this.#open()

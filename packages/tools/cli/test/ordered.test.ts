@@ -214,6 +214,8 @@ test('recover says what it may lose, and acts only when it is needed and confirm
   t.after(() => Promise.all(others.map((other) => other.stop())))
   assert.match((await halley('recover', '--dry-run')).out, /would create them/)
   assert.deepEqual(await node.ordered.groups(), [])
+  // An import raises the revisions in this way.
+  await node.ordered.cut({ leaseMs: 0, above: 2 ** 40 })
   await node.ordered.set('seat', 'Ann')
   await until(async () =>
     (await node.ordered.groups()).every(
@@ -227,13 +229,14 @@ test('recover says what it may lose, and acts only when it is needed and confirm
 
   await Promise.all(others.map((other) => other.stop()))
   await until(async () => (await node.ordered.groups()).every(({ state }) => state === 'lost'))
+  assert.equal((await halley('groups')).out.match(/no majority +1,099,511,/g)?.length, 16)
   assert.match((await halley('health', '--before-stop')).err, /majority.*STOP_UNSAFE/)
   const page = await fetch(`${url}/v1/export?ordered=true`)
   assert.deepEqual([page.status, (await page.text()).includes('NO_MAJORITY')], [503, true])
   const unconfirmed = await halley('recover')
   assert.match(
     unconfirmed.out,
-    /16 groups have no majority.*from revision \d+ at.*would be lost.*must stay off/s
+    /16 groups have no majority.*from revision 1,099,511,[\d,]+ at.*would be lost.*must stay off/s
   )
   assert.deepEqual([unconfirmed.code, /add --yes/.test(unconfirmed.err)], [2, true])
   const declining = { out: () => {}, err: () => {}, colour: false, confirm: async () => false }

@@ -33,7 +33,7 @@ export class Positions {
   #since = 0
 
   /** @param last the index of the last entry */
-  constructor(view: Readable, epoch: number, last: number) {
+  constructor(view: Pick<Readable, 'read'>, epoch: number, last: number) {
     const anchor = ANCHOR.tryDecode(view.read(KEYS.anchor))
     this.#epoch = epoch
     if (anchor?.epoch === epoch) this.raise(anchor.index, anchor.position)

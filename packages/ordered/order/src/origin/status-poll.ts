@@ -72,6 +72,11 @@ export interface StatusPollInit {
   readonly now: () => Millis
   /** Whether the node is believed without being a member. In a private cluster every node is. */
   readonly isTrusted: (node: NodeId) => boolean
+  /**
+   * The position of a log entry (../objects/revisions.ts). A status has only its index, so this is
+   * undefined unless this node has a member of the group in that epoch.
+   */
+  readonly positionOf: (group: number, epoch: number, index: number) => number | undefined
 }
 
 /**
@@ -249,7 +254,7 @@ function survivorOf(
   return chosen?.status.last.index === 0 ? undefined : chosen
 }
 
-function viewOf(group: number, poll: Poll, { isTrusted }: StatusPollInit): GroupView {
+function viewOf(group: number, poll: Poll, { isTrusted, positionOf }: StatusPollInit): GroupView {
   const all = reportsOf(poll)
   const reports = all.filter(({ epoch }) => epoch === all[0]?.epoch)
   const best = reports.find(({ status }) => status.leading !== undefined) ?? reports[0]
@@ -279,13 +284,15 @@ function viewOf(group: number, poll: Poll, { isTrusted }: StatusPollInit): Group
   const withLeader = members.isForming ? 'forming' : 'serving'
   const withoutLeader = hasMajority ? 'electing' : 'lost'
   const state = leader === undefined ? withoutLeader : withLeader
+  const index = survivor?.status.last.index
+  const position = index === undefined ? index : (positionOf(group, best.epoch, index) ?? index)
   return {
     group,
     state,
     ...(leader === undefined ? {} : { leader }),
     members: shown(members.voters),
     ...(members.outgoing === undefined ? {} : { outgoing: shown(members.outgoing) }),
-    revision: survivor === undefined ? 0 : revisionAt(survivor.status.last.index, true),
+    revision: position === undefined ? 0 : revisionAt(position, true),
     ...(survivor === undefined ? {} : { survivor: survivor.node }),
     era: best.epoch,
     ...(leading?.backlog === undefined ? {} : { outbox: leading.backlog })
