@@ -85,6 +85,15 @@ test('an ordered object gets no note about merges, since it never merges', async
   assert.deepEqual(await notesWith('--ordered'), [])
 })
 
+test('each warning is printed once, also one that only a node finds', async (t) => {
+  const warn = t.mock.method(console, 'warn', () => {})
+  const code = 'export default { n: 0, onGet() { this.n++; globalThis.last = 1 } }'
+  const { err } = await scripted(t, code)
+  assert.equal(err.match(/^note: .*changes globalThis/gm)?.length, 1)
+  assert.equal(err.match(/^note: /gm)?.length, 2)
+  assert.equal(warn.mock.callCount(), 0)
+})
+
 test('as chooses the user and the claims', async (t) => {
   const who = 'export default { onGet: ({ user = null, claims = null }) => [user, claims] }'
   const { out } = await scripted(

@@ -36,7 +36,8 @@ import {
   type Session,
   savedCode,
   settingsOf,
-  showWarning
+  showWarning,
+  withNodeWarnings
 } from '@halley/project'
 import { Option } from 'commander'
 import { originFault, SIGN_IN_OPTIONS, withPageFlags } from './start.ts'
@@ -190,9 +191,10 @@ async function develop(file: string, options: DevCommand, terminal: Terminal): P
   const take = async (version: string | CliError): Promise<void> => {
     try {
       if (version instanceof CliError) throw version
-      await session.save(version)
-      for (const warning of await check(version, options.ordered))
-        notify(`note: ${showWarning(file, warning)}`)
+      const deployed = await session.save(version)
+      const warnings = await check(version, options.ordered)
+      for (const warning of warnings) notify(`note: ${showWarning(file, warning)}`)
+      withNodeWarnings(file, { warnings }, deployed.warnings, {}, { ...terminal, err: notify })
     } catch (error) {
       notify(explain(error, false))
       if (session.hasCode) notify('the code before it runs on')

@@ -22,7 +22,7 @@ import {
   type TestObjects,
   type TestVersion
 } from '@halley/testing'
-import { createOperatorKey, signCode } from 'halley'
+import { createOperatorKey, signCode, type WriteResult } from 'halley'
 import { errorIn, showValue } from './show.ts'
 
 const HELP = [
@@ -117,11 +117,12 @@ export class Session {
    * stays.
    * @throws an error with a code
    */
-  save(code: string): Promise<void> {
+  save(code: string): Promise<WriteResult> {
     return this.#enqueue(async () => {
       if (this.#network === undefined) return this.#begin(code)
-      await this.#deploy(this.#node, code)
+      const deployed = await this.#deploy(this.#node, code)
       this.#options.notify('the saved code runs; the object has kept its state')
+      return deployed
     })
   }
 
@@ -379,7 +380,7 @@ export class Session {
   }
 
   /** Starts a new network with the object. */
-  async #begin(code: string): Promise<void> {
+  async #begin(code: string): Promise<WriteResult> {
     const network = await createTestNetwork({
       story: false,
       // In a cluster with a secret, every node may deploy and delete.
@@ -389,24 +390,26 @@ export class Session {
       operatorKeys: this.#options.signed ? [this.#operator.publicKey] : []
     })
     const [first] = network.nodes as [TestNode]
-    try {
-      await this.#deploy(first, code)
-      for (const kept of [this.#down, this.#shownVersions, this.#printed]) kept.clear()
-    } catch (error) {
+    const deployed = await this.#deploy(first, code).catch(async (error: unknown) => {
       await network.close()
       throw error
-    }
+    })
+    for (const kept of [this.#down, this.#shownVersions, this.#printed]) kept.clear()
     await this.#network?.close()
     this.#network = network
     this.#currentNode = first.id
+    return deployed
   }
 
   /** Gives the object this code. */
-  async #deploy(node: TestNode, code: string): Promise<void> {
+  async #deploy(node: TestNode, code: string): Promise<WriteResult> {
     const { signed } = this.#options
     const signature = signed ? { signature: signCode(code, this.#operator.privateKey) } : {}
-    await this.#objects(node).deploy(this.#key, { code, ...signature })
+    // For a client with an address, the node returns its warnings, and does not print them.
+    const options = { code, ...signature, address: '127.0.0.1' }
+    const deployed = await this.#objects(node).deploy(this.#key, options)
     this.#code = code
+    return deployed
   }
 
   /** The state of the latest version. */
