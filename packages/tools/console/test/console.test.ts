@@ -545,6 +545,15 @@ test('the console shows the limits of the node that apply, and warns of mistakes
   await page.getByText(/^Line 1: a handler changes globalThis, which is forgotten/).waitFor()
   await page.getByRole('button', { name: 'Run onGet' }).click()
   await page.getByText(/^\d+ of 250,000$/).waitFor()
+
+  // An ordered object never merges.
+  await page.getByRole('textbox', { name: 'Code of the object' }).click()
+  await page.keyboard.press('Control+A')
+  await page.keyboard.insertText('export default { n: 0, onMerge() { this.n = Math.random() } }')
+  const aboutMerges = page.getByText(/^Line 1: .*onMerge/)
+  await aboutMerges.waitFor()
+  await page.getByLabel('Ordered').check()
+  await aboutMerges.waitFor({ state: 'detached' })
 })
 
 test('the console acts as a user', { skip: NO_BROWSER, timeout: 500_000 }, async (t) => {

@@ -43,7 +43,7 @@ async function answer(
   const { outcome, calls } = await runEvent(sandbox, code, 'object.aso.js', trial, limits)
   const shares = sharesOf(outcome, code, limits, deployed)
   if (!outcome.ok) return { error: outcome.error, shares }
-  const warnings = event === 'load' ? await warningsAbout(code, outcome) : []
+  const warnings = event === 'load' ? await warningsAbout(code, outcome, trial.ordered) : []
   return {
     outcome: trialJson(outcome, calls, {
       ...DEFAULT_LIMITS,
