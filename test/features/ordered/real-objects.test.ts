@@ -133,14 +133,21 @@ test('a timer ticks once, and answers a waiting client later', async () => {
     onGet({ capability }) {
       if (!capability) return this.ticks
       this.waiting = capability
+      comet.clearTimer('again')
       comet.setTimer('ring', { after: 100 })
     },
-    onTimer() { comet.reply(this.waiting, ++this.ticks) }
+    onTimer({ name }) {
+      if (name === 'ring') this.ticks++
+      comet.reply(this.waiting, this.ticks)
+      // A reply is lost if the leader is deposed before the tick commits, as on a busy machine.
+      if (comet.isWaiting(this.waiting)) comet.setTimer('again', { after: '5s' })
+    }
   }`
   await a().put('alarm', { code })
   for (const [at, { ordered }] of nodes.all.entries())
     assert.equal((await ordered.get('alarm', { wait: '60s' })).value, at + 1)
   assert.equal((await a().get('alarm')).value, 4)
+  await a().delete('alarm')
 })
 
 test('a deploy keeps the state, and its dry run writes nothing', async () => {
@@ -220,6 +227,8 @@ test('the log says why a timer cannot use `local`', async () => {
   const lines = () => nodes.all.flatMap(({ ordered }) => ordered.logs('local-timer').lines)
   await until(() => lines().length > 0, 'the tick has failed')
   assert.match(lines()[0]?.text ?? '', /^ORDERED_UNSUPPORTED: .*Keep the data in `this`/)
+  // Its retries would change the exports of a later test.
+  await a().delete('local-timer')
 })
 
 test('pages list the keys of all groups in the order of their bytes', async () => {
