@@ -91,6 +91,29 @@ for (const isOrdered of [false, true])
       assert.deepEqual(await read(key), { n: 2, puts: 1 })
     })
 
+    test('a value that onPut consumes cannot be repeated if there is an onUpdate', async () => {
+      const consuming = 'n: 0, onPut() { this.n += this.add; delete this.add }'
+      const code = object(`${consuming}, onUpdate({ add }) { this.n += add }`)
+      const key = await created({ code, value: { add: 1 } })
+      await assert.rejects(here.put(key, { code, value: { add: 1 } }), OTHER_VALUE)
+      assert.deepEqual((await here.put(key, { code })).versions, [])
+      const constant = { code: object(consuming), value: { add: 1 } }
+      assert.deepEqual((await here.put(await created(constant), constant)).versions, [])
+    })
+
+    test('the same code again is refused if the put is meant to change the object', async () => {
+      const key = `key ${++keys}`
+      const creation = { code: COUNTER, context: (await here.get(key)).context }
+      await here.put(key, creation)
+      const { context } = await here.get(key)
+      for (const options of [{ update: true }, { context }, { ifMatch: context }])
+        await assert.rejects(
+          here.put(key, { code: COUNTER, ...options }),
+          refused(/cannot change this one/)
+        )
+      if (!isOrdered) assert.deepEqual((await here.put(key, creation)).versions, [])
+    })
+
     test('only the creator may repeat a put with a value', async () => {
       const creation = { code: COUNTER, value: { n: 1 } }
       await assert.rejects(there.put(await created(creation), creation), OTHER_CREATOR)
@@ -304,7 +327,10 @@ describe('siblings, which only always-writable objects have', () => {
       code
     })
     const { node } = halves
-    await node.put('k', { code, context: (await node.get('k')).context })
+    await assert.rejects(
+      node.put('k', { code, context: (await node.get('k')).context }),
+      refused(/cannot change this one/)
+    )
     assert.deepEqual(await valuesAt(node), ['"n0"', '"n1"'])
     const [first, last] = (await node.get<string>('k')).siblings!.map(({ value }) => value)
     await node.set('k', { add: '!' }, { update: true })

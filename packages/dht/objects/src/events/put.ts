@@ -32,7 +32,7 @@ import { IN_CONFLICT, isAnswer, isInConflict, withResolution } from './conflict.
 import { stateParts } from './crdt.ts'
 import { codeOf, commitPut, newVersion, succeeded } from './put-commit.ts'
 import { editsOfUpdate, supersededByValue } from './put-edits.ts'
-import { initialOf, repeatedPutStep } from './repeated-put.ts'
+import { repeatablePut, repeatedPutStep } from './repeated-put.ts'
 
 export function putStep(facts: EventFacts<PutRequest>): Step {
   const { request, live } = facts
@@ -68,7 +68,7 @@ function createStep(facts: EventFacts<PutRequest>): Step {
   if (outcome.decision === 'refuse') return refused('onPut')
 
   const local = outcome.localChanged ? { local: outcome.local } : clearedLocal
-  const version = { ...newVersion(facts, outcome.state, outcome), ...initialOf(facts) }
+  const version = { ...newVersion(facts, outcome.state, outcome), ...repeatablePut(facts, outcome) }
   return commitPut(facts, [{ supersedes, content: asCreated(facts, version) }], local)
 }
 

@@ -8,14 +8,37 @@
 //
 // Only the creator may repeat a put with a value. For anybody else, success would confirm a guess
 // at a secret.
-import { type Failure, INITIAL_DIGITS, type PutRequest, type Sibling, sha256 } from '@halley/model'
+import {
+  type Failure,
+  hasSeen,
+  INITIAL_DIGITS,
+  type PutRequest,
+  type Sibling,
+  sha256
+} from '@halley/model'
 import { isCreator } from '../access/creator.ts'
 import { notOwner } from '../access/owners.ts'
-import { contextOnly, type EventFacts, type Step } from '../steps/step.ts'
+import type { Succeeded } from '../handlers/invocation.ts'
+import { contextOnly, type EventFacts, propertiesOf, type Step } from '../steps/step.ts'
 import { decidingVersions } from '../versions/rivals.ts'
 
-/** What a new object keeps of the value and the user that it is put with. */
-export function initialOf({
+/**
+ * What a new object keeps of its put, to recognize a repetition. It keeps nothing if onPut has
+ * consumed a part of the value, such as `{ add: 1 }`, and there is an onUpdate. Such a value may be
+ * an operation, which its sender expects to take effect each time.
+ */
+export function repeatablePut(
+  facts: EventFacts<PutRequest>,
+  created: Succeeded
+): Pick<Sibling, 'initial'> {
+  const { value } = facts.request
+  if (value === undefined || !created.handlers.includes('onUpdate')) return initialOf(facts)
+  const state = propertiesOf(created) ?? {}
+  const given = Object.keys(propertiesOf({ state: value }) ?? {})
+  return given.every((name) => Object.hasOwn(state, name)) ? initialOf(facts) : {}
+}
+
+function initialOf({
   request: { value },
   caller: { user }
 }: EventFacts<PutRequest>): Pick<Sibling, 'initial'> {
@@ -48,7 +71,19 @@ export function repetitionRefusal(facts: EventFacts<PutRequest>): Failure | unde
   // `initial` is a hash of the value and the user. A put with neither has nothing to compare.
   const { initial = version.initial } = initialOf(facts)
   if (initial !== version.initial) return OTHER_VALUE
-  return undefined
+  return asksForChange(facts.request, version) ? NO_CHANGE : undefined
+}
+
+/** Whether the put is meant for an object that exists, and so cannot be meant to create it. */
+function asksForChange({ update, context, conditions }: PutRequest, version: Sibling): boolean {
+  const hasRead = context !== undefined && hasSeen(context, version)
+  return update === true || conditions?.match !== undefined || hasRead
+}
+
+const NO_CHANGE: Failure = {
+  code: 'REFUSED',
+  message:
+    'a put of code only creates an object, so with "update", "context" or "ifMatch" it cannot change this one. To give a value to its onUpdate, put it without code and with "update: true". To start afresh, delete the object first'
 }
 
 const OVER_VALUE: Failure = {
@@ -72,5 +107,5 @@ const OF_ANOTHER_CREATOR: Failure = {
 const OTHER_VALUE: Failure = {
   code: 'REFUSED',
   message:
-    'the key holds an object with this code, which was not created with this value, or not by this user. To give a value to its onUpdate, put it without code and with "update: true". To start afresh, delete the object first'
+    'the key holds an object with this code, which was not created with this value, or not by this user, or whose onPut has consumed the value. To give a value to its onUpdate, put it without code and with "update: true". To start afresh, delete the object first'
 }

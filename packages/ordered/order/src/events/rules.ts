@@ -26,8 +26,11 @@ function orderedStep(facts: EventFacts, decide: (facts: EventFacts) => Step): St
   const { request, record, live } = facts
   const refusal = requestRefusal(facts)
   if (refusal !== undefined) return { do: 'fail', failure: refusal }
-  // A write replaces the version that is there, whether or not the client names it.
-  const replacesCurrent = request.op === 'put' || (request.op === 'delete' && live.length === 0)
+  // A write replaces the version that is there, whether or not the client names it. A put of code
+  // replaces no live version, and is judged by the client's own context.
+  const writes = request.op === 'put' && (request.code === undefined || request.over !== undefined)
+  const replacesCurrent =
+    writes || ((request.op === 'put' || request.op === 'delete') && live.length === 0)
   const step = decide(
     replacesCurrent ? { ...facts, request: { ...request, context: record.context } } : facts
   )
