@@ -104,8 +104,8 @@ export interface InspectOptions {
 
 export interface PutOptions<T = Value> extends Conditional, InspectOptions {
   /**
-   * The request is the owner's. Otherwise the key is ignored with a warning, because it may be
-   * meant for classes. Default: false, unless `handTo` or `adopt` is given.
+   * Fails without the owner's key. A put of code that has the key is the owner's anyway. Default:
+   * false.
    */
   readonly owned?: boolean
   /**
