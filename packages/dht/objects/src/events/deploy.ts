@@ -49,6 +49,7 @@ import {
 import { withUpgradedFields } from './crdt.ts'
 import { afterDeployMerge } from './deploy-merge.ts'
 import { unlessReverting } from './leftovers.ts'
+import { unlessMisreadingState } from './old-state.ts'
 import { handlersInvalid, newCodeInvalid, putStep } from './put.ts'
 import { codeOf, commitPut } from './put-commit.ts'
 import { upgradedTimers } from './timers.ts'
@@ -92,7 +93,10 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
           source: code.source
         })
       : upgraded.outcome
-    const outcome = withUpgradedFields(facts.key, version, checked)
+    const sound = isClass(code)
+      ? checked
+      : unlessMisreadingState(version, checked, loaded, code.source)
+    const outcome = withUpgradedFields(facts.key, version, sound)
     if (!outcome.ok) return failDeploy(outcome)
     usedOutcomes += upgraded.runs
     upgrades.push(outcome)

@@ -112,13 +112,17 @@ function isQuotedOrComment(source: string, index: number): boolean {
   return isOpenInLine || before.lastIndexOf('/*') > before.lastIndexOf('*/')
 }
 
+/** The words, strings and signs of a piece of code, without its comments. */
+export function tokensOf(text: string): string[] {
+  return (text.match(TOKEN) ?? []).filter((token) => !/^\/[/*]/.test(token))
+}
+
 /**
  * The keys of an object literal that is the argument at `position`.
  * @param text begins with the first argument
  */
 function keysOfArgument(text: string, position: number): string[] {
-  const isComment = (token: string): boolean => /^\/[/*]/.test(token)
-  const tokens = (text.match(TOKEN) ?? []).filter((token) => !isComment(token))
+  const tokens = tokensOf(text)
   const keys: string[] = []
   // The brackets that are open: 0 between the arguments, 1 among the literal's own keys.
   let depth = 0
