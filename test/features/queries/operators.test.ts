@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Value } from '@halley/model'
 import { createTestNetwork } from '@halley/testing'
-import { classCode } from '../../support/class-code.ts'
+import { classCode, codeWithPackages } from '../../support/class-code.ts'
 
 const SOURCE = `import { count, indexes } from 'halley-dht/object'
 const LATE = { gte: 'b' }
@@ -24,6 +24,7 @@ export default class Ticket {
     const unused = {}
     if (false) unused.gt = 'a'
     const ranges = [LATE, { ...LATE, lt: 'c' }, between('c'), between(), assigned, unused, { in: ['a'] }, { gte: undefined }]
+    ranges.push({ ...assigned }, Object.assign({}, LATE, { lt: 'c' }), { ...{ ...LATE }})
     return Promise.all(ranges.map((range) => Ticket.equal(range)))
   }
 }`
@@ -40,9 +41,33 @@ test('operators', async (t) => {
   await t.test('count where the source spells them', async () => {
     // How many of the codes a, b and c each range in `spelled` selects. One without bounds has
     // all 3.
-    assert.deepEqual(await tickets.spelled!(), [2, 1, 1, 3, 1, 3, 1, 3])
+    assert.deepEqual(await tickets.spelled!(), [2, 1, 1, 3, 1, 3, 1, 3, 1, 1, 2])
     assert.deepEqual([await tickets.equal!('a'), await tickets.other!('a')], [1, 2])
     assert.equal(await tickets.filtered!({ code: 'a' }), 1)
+  })
+
+  await t.test('leave no trace in the objects that have their names', async () => {
+    const code = await codeWithPackages(`import { count, indexes } from 'halley-dht/object'
+      import { z } from 'zod'
+      const Search = z.object({ prefix: z.string() })
+      const DOOR = { in: 0 }
+      export default class Word {
+        text = ''
+        static indexes = indexes({ byText: { key: ['text'] } })
+        static async find(given) {
+          return count(Word, 'byText', { where: { text: { prefix: Search.parse(given).prefix } } })
+        }
+        static async keys() {
+          const assigned = {}
+          assigned.in = 1
+          const objects = [DOOR, { ...DOOR }, Object.assign({}, DOOR), assigned]
+          return objects.flatMap((object) => Reflect.ownKeys(object).map(String))
+        }
+      }`)
+    await node.classes.deploy('word', { code })
+    const words = node.queries<Record<string, (argument?: Value) => Promise<unknown>>>('word')
+    assert.equal(await words.find!({ prefix: 'a' }), 0)
+    assert.deepEqual(await words.keys!(), ['in', 'in', 'in', 'in'])
   })
 
   await t.test('are refused in data', async () => {

@@ -1,10 +1,12 @@
 // Marks the query operators, such as `gte`, that an author has written in the source. A query obeys
 // only marked operators (`checkOperators` in ../guest/queries.js). Otherwise a caller could pass
-// `{ gte: '' }` where a query function expects a value, and read the entries of others. A mark is a
-// property whose key is a symbol, so no data can contain one. With GTE for the symbol of `gte`:
+// `{ gte: '' }` where a query function expects a value, and read the entries of others. The marks
+// are kept by ../guest/operators.js:
 //
-//   { gte: from }        becomes   { [GTE]: true, gte: from }
-//   bounds.gte = from    becomes   Object.assign(bounds, { [GTE]: true }).gte = from
+//   { gte: from }          becomes   mark({ gte: from }, 'gte')
+//   bounds.gte = from      becomes   mark(bounds, 'gte').gte = from
+//   { ...bounds }          becomes   mark({ ...carry(bounds) })
+//   Object.assign(a, b)    becomes   mark(Object.assign(a, carry(b)))
 //
 // A query also refuses an object without any operator, unless it has the mark `range`. That mark
 // goes to the objects that may get their operators only under a condition:
@@ -20,6 +22,8 @@ import { childrenOf, descendantsOf, keyOf, withoutTypes } from '../syntax/tree.t
 import { type Declared, membersIn } from './chain.ts'
 
 const OPERATORS = new Set(['gt', 'gte', 'lt', 'lte', 'prefix', 'in', 'not', 'or'])
+const GUEST = 'halley:guest/operators.js'
+const NAMESPACE = '__operators'
 
 /** Adds the marks to `edits`, which holds the edited text of each file. */
 export async function markOperators(
@@ -55,30 +59,51 @@ export async function markOperators(
 
 /** Marks the operators among the nodes of one file. `text` returns that file's editable text. */
 function markFile(nodes: readonly Node[], text: () => MagicString, module: Module): void {
-  const markObject = (node: Node, names: readonly string[]): void => {
-    if (names.length > 0) text().appendLeft((node.start ?? 0) + 1, sourceOfMarks(names))
-  }
-  /** The expressions to which the file assigns an operator, as text. */
-  const assignedTo = new Set<string>()
-  for (const node of nodes) {
-    if (node.type === 'ObjectExpression') markObject(node, marksFor(node))
-    if (node.type !== 'AssignmentExpression' || node.left.type !== 'MemberExpression') continue
-    const { object, property, computed } = node.left
-    const name = keyOf({ key: property, computed }) ?? ''
-    const isOwnField = object.type === 'ThisExpression' || object.type === 'Super'
-    if (!OPERATORS.has(name) || isOwnField) continue
-    assignedTo.add(module.textOf(object))
+  // An import would turn a CommonJS file into a module.
+  const isModule = module.statements.some(({ type }) => /^(?:Import|Export)/.test(type))
+  const guest = isModule ? NAMESPACE : `require('${GUEST}')`
+  let hasCalls = false
+  // Outer nodes come first, so a call that is added later goes inside the earlier ones.
+  const wrap = (node: Node, helper: 'mark' | 'carry', names: readonly string[] = []): void => {
+    // This lets the bundler still drop a literal that nothing uses.
+    const pure = node.type === 'ObjectExpression' ? '/* @__PURE__ */' : ''
     text()
-      .appendLeft(object.start ?? 0, 'globalThis.Object.assign((')
-      .prependRight(object.end ?? 0, `), {${sourceOfMarks([name])}})`)
+      .appendRight(node.start ?? 0, ` ${pure}${guest}.${helper}((`)
+      .prependLeft(node.end ?? 0, `)${names.map((name) => `, '${name}'`).join('')})`)
+    hasCalls = true
   }
-  // Such an assignment may never run, so the literal that initialises its variable gets `range`.
+  const assignedTo = new Set(
+    nodes.flatMap(assignedOperator).map(({ object }) => module.textOf(object))
+  )
   for (const node of nodes) {
+    if (node.type === 'ObjectExpression') {
+      const names = marksFor(node)
+      const spreads = node.properties.filter((one) => one.type === 'SpreadElement')
+      if (names.length > 0 || spreads.length > 0) wrap(node, 'mark', names)
+      for (const { argument } of spreads) wrap(argument, 'carry')
+    }
+    if (node.type === 'CallExpression' && module.textOf(node.callee) === 'Object.assign') {
+      wrap(node, 'mark')
+      for (const source of node.arguments.slice(1))
+        if (source.type !== 'SpreadElement') wrap(source, 'carry')
+    }
+    for (const { object, name } of assignedOperator(node)) wrap(object, 'mark', [name])
+    // Such an assignment may never run, so the literal that initialises its variable gets `range`.
     if (node.type !== 'VariableDeclarator' || node.id.type !== 'Identifier' || !node.init) continue
     const value = withoutTypes(node.init)
     if (value.type === 'ObjectExpression' && assignedTo.has(node.id.name))
-      markObject(value, ['range'])
+      wrap(value, 'mark', ['range'])
   }
+  if (hasCalls && isModule) text().append(`\nimport * as ${NAMESPACE} from '${GUEST}'`)
+}
+
+/** The object and the operator, if the node is an assignment such as `bounds.gte = from`. */
+function assignedOperator(node: Node): { object: Node; name: string }[] {
+  if (node.type !== 'AssignmentExpression' || node.left.type !== 'MemberExpression') return []
+  const { object, property, computed } = node.left
+  const name = keyOf({ key: property, computed }) ?? ''
+  const isOwnField = object.type === 'ThisExpression' || object.type === 'Super'
+  return OPERATORS.has(name) && !isOwnField ? [{ object, name }] : []
 }
 
 /** The marks of a literal: its own operators, and `range` if it spreads a literal that has any. */
@@ -93,8 +118,4 @@ function marksFor({ properties }: ObjectExpression): string[] {
 function operatorsIn(properties: ObjectExpression['properties']): string[] {
   const names = properties.flatMap((one) => (one.type === 'ObjectProperty' && keyOf(one)) || [])
   return names.filter((name) => OPERATORS.has(name))
-}
-
-function sourceOfMarks(names: readonly string[]): string {
-  return names.map((name) => `[globalThis.Symbol.for("halley.operator.${name}")]: true,`).join('')
 }

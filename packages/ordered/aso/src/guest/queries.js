@@ -4,11 +4,9 @@
 // The client's node runs a function as a get of the key `CLASS/`, which no instance has
 // (ordered/classes/src/queries/run.ts). `query` and `count` reach that node as `comet.get`, so the
 // run is suspended like any handler that waits.
-//
-// This module imports nothing, because that would change the order of modules, and so the hash, of
-// bundles that do not use it.
 /** @import { AuthorClass, Counted, Handlers, Method, Query, QueryRange } from './types.js' */
 /** @import { Description, Signatures, State } from './types.js' */
+import { isMarked } from './operators.js'
 
 /**
  * The query function that is running. `needs` collects the hidden properties of the caller that it
@@ -88,7 +86,7 @@ const checkConditions = (conditions, option) => {
     throw invalidQuery(`"${option}" takes conditions such as { status: 'open' }, and no function`)
   for (const [field, condition] of Object.entries(conditions)) {
     if (field === 'or' && Array.isArray(condition)) {
-      if (!isInSource(conditions, 'or'))
+      if (!isMarked(conditions, 'or'))
         throw invalidQuery(
           `"or" comes from data; an operator counts only where the class's source spells it, as in { or: [...] }`
         )
@@ -120,24 +118,17 @@ const checkOperators = (field, condition) => {
   if (typeof condition !== 'object' || condition === null) return
   if (condition instanceof Date || Array.isArray(condition)) return
   const used = QUERY_OPERATORS.filter((operator) => operator in condition)
-  const foreign = used.find((operator) => !isInSource(condition, operator))
+  const foreign = used.find((operator) => !isMarked(condition, operator))
   if (foreign !== undefined)
     throw invalidQuery(
       `${field} has the operator "${foreign}" from data; an operator counts only where the class's source spells it, as in { ${foreign}: range.${foreign} }`
     )
-  if (used.length === 0 && !isInSource(condition, 'range'))
+  if (used.length === 0 && !isMarked(condition, 'range'))
     throw invalidQuery(
       `${field} is an object without any of ${QUERY_OPERATORS.join(', ')}; give it a value, or bounds such as { gte: from }, which may be undefined`
     )
   if ('not' in condition) checkOperators(field, condition.not)
 }
-
-/**
- * The compiler marks each operator in the author's source with a symbol, which data cannot contain
- * (../classes/operators.ts).
- * @type {(object: object, operator: string) => boolean}
- */
-const isInSource = (object, operator) => Symbol.for(`halley.operator.${operator}`) in object
 
 // ── shared runs ──
 //
