@@ -62,6 +62,20 @@ test('a private field that the class no longer declares stays stored and hidden'
   assert.deepEqual(user.state, { ...STORED, '#old': 'secret', name: 'Bo', '#later': 1 })
 })
 
+test('onUpgrade drops a former private field by returning a state without it', async (t) => {
+  const incoming = { '#password': 'sesame', '#role': 'admin', name: 'Ann' }
+  const { '#password': _, ...dropped } = incoming
+  for (const [handler, expected] of [
+    [`onUpgrade({ '#password': _, ...rest }) { return rest }`, dropped],
+    ['onUpgrade() { return { ...this } }', incoming]
+  ] as const) {
+    const code = await bundled(t, {
+      'user.js': `export default class User { #role = 'guest'; name = ''; ${handler} }`
+    })
+    assert.deepEqual(succeeded(await run(code, { type: 'upgrade', incoming })).state, expected)
+  }
+})
+
 test('data cannot set a private field, a method or the prototype', async (t) => {
   const user = await userIn(t)
   for (const name of [
@@ -189,12 +203,14 @@ test('an argument with a property that its type lacks is refused, by that name',
 test('an argument that is a key of a type names only its properties', async (t) => {
   const code = await bundled(t, {
     'user.ts': `interface Profile { name: string; bio?: string }
+      interface Commands { undo(): void }
       export default class User {
         name = ''
         role = 'guest'
         private pin = ''
         set(key: keyof Profile, value: string) { Object.assign(this, { [key]: value }) }
         typed<K extends keyof Profile>(key: K, value: Profile[K]) { Object.assign(this, { [key]: value }) }
+        command(name: keyof Commands) { return name }
         own(key: keyof User) { return this[key] }
         open(key: keyof Record<string, number>) { return key }
       }`
@@ -205,6 +221,8 @@ test('an argument that is a key of a type names only its properties', async (t) 
     for (const key of ['role', ['name']])
       assert.equal(failed(await user.attempt(method, key, 'admin')).thrown, 'ARGUMENTS_INVALID')
   }
+  assert.equal(await user.call('command', 'undo'), 'undo')
+  assert.equal(failed(await user.attempt('command', 'redo')).thrown, 'ARGUMENTS_INVALID')
   assert.equal(await user.call('own', 'role'), 'guest')
   assert.equal(failed(await user.attempt('own', 'pin')).thrown, 'ARGUMENTS_INVALID')
   assert.equal(await user.call('open', 'any'), 'any')

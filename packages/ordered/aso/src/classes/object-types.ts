@@ -218,8 +218,11 @@ function ofMembers(members: readonly Node[], scope: Scope): ObjectType {
     const type = annotationOf(member)
     const types = type ? [{ node: type, scope }] : []
     const key = member.type === 'TSPropertySignature' ? keyOf(member) : undefined
+    // No value has a method, but `keyof` includes its name.
+    const method = member.type === 'TSMethodSignature' ? keyOf(member) : undefined
     if (key !== undefined)
       properties.set(key, { types, isOptional: 'optional' in member && !!member.optional })
+    else if (method !== undefined) properties.set(method, UNTYPED)
     else if (member.type !== 'TSMethodSignature') isOpen = true
     if (member.type === 'TSIndexSignature') values.push(...types)
   }

@@ -85,11 +85,14 @@ export const linkPrivateFields = (state) => {
  * Returns a function to call with the hook's result. It makes the fields enumerable again. If the
  * hook has returned another object than `this`, it adds the private fields that this object lacks.
  * @param {State} state
+ * @param {boolean} showsFormer whether the fields that the class no longer declares stay ordinary
+ *   properties, which the hook can drop like any others
  * @returns {(result: unknown) => unknown}
  */
-export const veilPrivateFields = (state) => {
+export const veilPrivateFields = (state, showsFormer) => {
   const stored = Object.keys(state).filter((name) => name[0] === '#' && name !== MIGRATIONS_FIELD)
-  const names = wasHidden ? [...new Set([...stored, ...privateFieldKeys.keys()])] : []
+  const veiled = new Set([...(showsFormer ? [] : stored), ...privateFieldKeys.keys()])
+  const names = wasHidden ? [...veiled] : []
   for (const name of names)
     Reflect.defineProperty(state, name, { enumerable: false, writable: true, configurable: true })
   linkPrivateFields(state)
@@ -120,7 +123,7 @@ export const mergeHandlerOf = (onMerge) =>
       for (const name of privateFieldKeys.keys())
         if (!Object.hasOwn(state, name)) state[name] = undefined
     }
-    const complete = veilPrivateFields(this)
+    const complete = veilPrivateFields(this, false)
     const result = onMerge.call(this, siblings, ...rest)
     return result instanceof Promise ? result.then(complete) : complete(result)
   }

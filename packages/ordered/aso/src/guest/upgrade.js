@@ -274,7 +274,7 @@ export const upgradeHandlerOf = (Class, declared) => {
     // migrated.
     const given = hiding.length === 0 ? previous : new Proxy(previous, { get })
 
-    const complete = veilPrivateFields(state)
+    const complete = veilPrivateFields(state, true)
     return afterHook(own.onUpgrade?.call(state, given, caller), (answer) => {
       const result = complete(answer === given ? previous : answer)
       if (result === null) return null
