@@ -24,6 +24,11 @@ test('each surprising edit has its warning, and an ordinary one has none', async
       /^onUpgrade leaves .* field n; [^\n]*$/
     ],
     [
+      'n = 1; a() {} onUpgrade({ old }) { this.n = old }',
+      [],
+      /^an instance .* keeps its version: onUpgrade left undefined in the field n,[^\n]*$/
+    ],
+    [
       'n = 1; a() {} note?: string = "x"',
       [],
       /^existing instances get .* optional field note; [^\n]*$/

@@ -5,7 +5,7 @@
 // as trials, whose effects are dropped (dht/objects/src/classes/class-upgrade.ts). A constructor
 // that fails there, for example without a signed-in caller, shows nothing.
 import { withCurrentUpgrade } from '@halley/aso/construction'
-import {
+import {type Failure,
   decodeValue,
   encodeValue,
   hasReads,
@@ -46,7 +46,7 @@ interface Tried {
    * `optional` ones may be absent.
    */
   readonly fields: ClassFields
-  upgrade(given: Partial<Invocation>): Promise<Succeeded | undefined>
+  upgrade(given: Partial<Invocation>): Promise<Succeeded | Failure | undefined>
 }
 
 /** @param former undefined for a new class */
@@ -110,18 +110,20 @@ export async function tried(
   if (code === undefined) return undefined
   const source = withCurrentUpgrade(code)
   const key = `${name}/trial`
-  const upgrade = async (given: Partial<Invocation>): Promise<Succeeded | undefined> => {
+  const upgrade: Tried['upgrade'] = async (given) => {
     const outcome = await evaluate({
       ...(isPrivate && { isDeployed: true }),
       ...(ordered ? { key: orderedKey(key), attachments: NO_ATTACHMENTS } : { key }),
       ...{ source, hash: sha256(source), event: 'upgrade', isTrial: true, caller: { id: self } },
       ...{ time: wall(), seed: () => name, ...given }
     })
-    return outcome.ok && !('chain' in outcome) ? outcome : undefined
+    if (!outcome.ok) return outcome.failure
+    return 'chain' in outcome ? undefined : outcome
   }
   const outcome = await upgrade({ payload: encodeValue(TRIAL_PAYLOAD), incoming: encodeValue({}) })
-  const fields = classFieldsOf(outcome?.reply)
-  return outcome && fields && { outcome, fields, upgrade }
+  if (outcome === undefined || !('ok' in outcome)) return undefined
+  const fields = classFieldsOf(outcome.reply)
+  return fields && { outcome, fields, upgrade }
 }
 
 function addedEffects(before: Succeeded, after: Succeeded): string[] {
@@ -185,8 +187,9 @@ async function fieldWarnings(former: Tried, after: Tried): Promise<string[]> {
   }
   const { plan } = planUpgrade(before.fields.valued, undefined, before.fields, after.fields)
   const optional = plan.added.filter((field) => after.fields.optional.includes(field))
-  const deleted = await deletedFields(before, after, plan)
+  const { deleted = [], mistake } = await lossesOf(before, after, plan)
   return [
+    ...(mistake ? [`an instance with the initial values keeps its version: ${mistake}`] : []),
     ...optional.map(
       (field) =>
         `existing instances get the initial value of the new optional field ${field}; if they should not, delete it in onUpgrade`
@@ -210,10 +213,10 @@ function causeOfLoss(
 }
 
 /**
- * The fields that a new instance of `from` needs, and loses in the upgrade to `to`. The upgrade is
- * run only if the declarations leave some at risk.
+ * The fields that a new instance of `from` needs, and loses in the upgrade to `to`, or the mistake
+ * for which that is refused. The upgrade is run only if the declarations leave some at risk.
  */
-async function deletedFields(from: Tried, to: Tried, plan: UpgradePlan): Promise<string[]> {
+async function lossesOf(from: Tried, to: Tried, plan: UpgradePlan): Promise<{ deleted?: string[]; mistake?: string }> {
   const moved = plan.renamed
     .filter(([, name]) => plan.fields.includes(name))
     .map(([field]) => field)
@@ -222,17 +225,20 @@ async function deletedFields(from: Tried, to: Tried, plan: UpgradePlan): Promise
     ? [...to.fields.empty, ...to.fields.optional.filter((field) => plan.fields.includes(field))]
     : plan.fields
   const atRisk = without(from.fields.valued, [...safe, ...moved, ...from.fields.optional])
-  if (atRisk.length === 0) return []
+  if (atRisk.length === 0) return {}
   const upgraded = await to.upgrade({
     incoming: from.outcome.state,
     state: upgradeInput({}, to.outcome.state, plan, to.fields),
     payload: encodeValue(plan)
   })
-  if (upgraded === undefined) return []
-  return without(
-    atRisk,
-    Object.keys(decodeValue(upgraded.state, 'the state', PLAIN_VALUE_BYTES) ?? {})
-  )
+  if (upgraded === undefined) return {}
+  if (!('ok' in upgraded)) {
+    // An onUpgrade that throws may only have missed the data of a real instance.
+    const message = String(upgraded.details?.thrownMessage)
+    return /^onUpgrade (?:left|returned) /.test(message) ? { mistake: message } : {}
+  }
+  const state = decodeValue(upgraded.state, 'the state', PLAIN_VALUE_BYTES)
+  return { deleted: without(atRisk, Object.keys(state ?? {})) }
 }
 
 function without(names: readonly string[], others: readonly string[]): string[] {
