@@ -55,6 +55,13 @@ test('every upgrade may read a field that other handlers assign', async () => {
   assert.deepEqual(state, { n: 5, step: 2, a: 1 })
 })
 
+test('every upgrade may read a field that the put has set, and other handlers read', async () => {
+  const members =
+    'n: 1, onGet() { return this.n * this.step }, onUpgrade({ step }) { this.n += step }'
+  await node.put('given', { code: `export default { ${members} }`, value: { step: 2 } })
+  assert.equal(await stateAfter('given', `${members}, a: 1`, `${members}, a: 2`), 10)
+})
+
 test('a field of another kind has to be assigned before it is filled', async () => {
   const filling = (initial: string, first: string, fill: string) =>
     `tags: ${initial}, onUpgrade({ tags }) { ${first}; for (const tag of tags) ${fill} }`

@@ -81,10 +81,9 @@ function isKept(name: string, before: Fields, after: Fields): boolean {
   return Object.hasOwn(before, name) && areEqual(before[name], after[name])
 }
 
-/** Whether the code assigns the field, which is then in use although it has no initial value. */
+/** Whether the code uses the field, which may come from the put instead of an initial value. */
 function isUsed(name: string, source: string): boolean {
-  const field = String.raw`this\.${RegExp.escape(name)}`
-  return new RegExp(String.raw`${field}\s*(?:[-+?|&*]*=(?!=)|\+\+|--)`).test(source)
+  return new RegExp(String.raw`\bthis\.${RegExp.escape(name)}(?![\w$])`).test(source)
 }
 
 /** The names of the properties that onUpgrade reads or writes, and the words of its parameters. */
