@@ -393,6 +393,15 @@ test('an object that a handler returns replaces the state, unless it lacks a fie
   assert.deepEqual((await ordered.get('single', { payload: ['show'] })).value, { balance: 2 })
 })
 
+test('onPut may leave or set a private field that has an initial value', async () => {
+  await using shop = await start('n() { return this.#n }')
+  const bodies = { '': 1, 'this.#n = 2': 2, 'return this': 1, 'this.#n++; return { ...this }': 2 }
+  for (const [body, n] of Object.entries(bodies)) {
+    await shop.deploy(`a = 0; #n = 1; onPut() { ${body} }`)
+    assert.equal((await shop.node.classes.call('shop', `of ${body}`, 'n')).value, n, body)
+  }
+})
+
 test('two fields that differ only in their visibility get their own values back', async () => {
   await using shop = await start()
   await shop.deploy('n = 0; _n = 0; set() { this.n = 7; this._n = 8 }')

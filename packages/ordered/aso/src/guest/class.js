@@ -17,7 +17,12 @@
 //   [3] a check of their types, if any is needed
 /** @import { AuthorClass, DeclaredFields, Handlers, Signatures, State } from './types.js' */
 import { MIGRATIONS_FIELD } from './host.js'
-import { hidePrivateFields, mergeHandlerOf, showPrivateFields, storedFormOf } from './privates.js'
+import {
+  hidePrivateFields,
+  mergeHandlerOf,
+  showPrivateFields,
+  withHiddenFields
+} from './privates.js'
 import {
   afterHook,
   checkDefined,
@@ -125,7 +130,8 @@ function stateHandlersOf(Class, declared) {
           throw invalidState(
             `onPut returned an object without the field ${lost}, and it would replace the whole state; to reply, use comet.answer(…), and to change the state, assign to or delete from this`
           )
-        if (returned !== null) checkDefined('onPut', storedFormOf(returned ?? this), valued)
+        if (returned !== null)
+          checkDefined('onPut', withHiddenFields(returned ?? this, this), valued)
         if (returned === null || !migrating.adapt) return returned
         // The progress of the migrations is hidden, or gone if the hook has replaced the state.
         const state = { ...(returned ?? this) }

@@ -64,6 +64,19 @@ export const storedFormOf = (instance) => {
 }
 
 /**
+ * The stored form of the state that a hook leaves while the private fields are hidden. Like the
+ * sandbox, it takes those that the state lacks from `self`.
+ * @param {State} state
+ * @param {State} self
+ */
+export const withHiddenFields = (state, self) => {
+  const stored = { ...state }
+  for (const [name, key] of privateFieldKeys)
+    stored[name] = Reflect.get(Object.hasOwn(state, key) ? state : self, key)
+  return stored
+}
+
+/**
  * Lets `state.#role` reach the field in a stored state, such as the `previous` of onUpgrade.
  * @param {State} state
  */
