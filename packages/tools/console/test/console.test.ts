@@ -549,6 +549,7 @@ test('the console shows the limits of the node that apply, and warns of mistakes
   // An ordered object never merges.
   await page.getByRole('textbox', { name: 'Code of the object' }).click()
   await page.keyboard.press('Control+A')
+  await page.keyboard.press('Backspace')
   await page.keyboard.insertText('export default { n: 0, onMerge() { this.n = Math.random() } }')
   const aboutMerges = page.getByText(/^Line 1: .*onMerge/)
   await aboutMerges.waitFor()
