@@ -44,17 +44,17 @@ export async function run(typed: readonly string[], output: Terminal): Promise<n
     // Commander has already printed the error or the help.
     if (error instanceof CommanderError) return HELP.has(error.code) ? 0 : 2
     terminal.err(explain(error, isJson))
-    if (INVALID_EXPERIMENT.has(Object(error).code)) return 2
+    if (USAGE_ERRORS.has(Object(error).code)) return 2
     return isFromMethod(error) ? 3 : 1
   }
 }
 
 const HELP = new Set(['commander.helpDisplayed', 'commander.version'])
 /**
- * The errors about a data file that a lab experiment names. Such a file is a part of the
- * experiment, and an invalid experiment is a usage error.
+ * Errors that count as wrong usage. A data file is a part of the lab experiment that names it. An
+ * exposed node needs other flags, so systemd must not restart it (deploy/halley.service).
  */
-const INVALID_EXPERIMENT = new Set(['DATA_INVALID', 'DATA_UNREADABLE'])
+const USAGE_ERRORS = new Set(['DATA_INVALID', 'DATA_UNREADABLE', 'NODE_EXPOSED'])
 
 /**
  * The commands that only ask a node and print its answer. Starting is most of their cost, so their

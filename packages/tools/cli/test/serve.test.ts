@@ -57,12 +57,12 @@ test('what an application cannot do, or cannot read, is refused with the reason'
     [['topics', '--users', join(folder, 'absent')], 1, /topics cannot start: .*absent: ENOENT/],
     [
       ['topics', '--address', '0.0.0.0:0'],
-      1,
+      2,
       /--address at 0\.0\.0\.0 .*--users <file>.*--insecure/
     ],
     [
       ['topics', '--address', '0.0.0.0:0', '--users', 'users'],
-      1,
+      2,
       /bypass --users.*--secret-file.*--insecure/
     ],
     // It has no users, so only the next mistake stops it.

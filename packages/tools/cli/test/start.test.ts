@@ -215,7 +215,7 @@ test('a node with tokens serves commands that give one, and reads them from its 
 test('a node that everybody may use from other machines needs --insecure, and says so in its status', async (t) => {
   const data = join(temporaryFolder(t), 'data')
   const refused = await running(t, ['start', '--data', data, '--http', '0.0.0.0:0']).result()
-  assert.equal(refused.code, 1)
+  assert.equal(refused.code, 2)
   assert.match(refused.err, /--tokens <file>.*--insecure.*NODE_EXPOSED/)
   assert.equal(existsSync(data), false)
   // The last --http counts.
