@@ -5,9 +5,10 @@
 // as trials, whose effects are dropped (dht/objects/src/classes/class-upgrade.ts). A constructor
 // that fails there, for example without a signed-in caller, shows nothing.
 import { withCurrentUpgrade } from '@halley/aso/construction'
-import {type Failure,
+import {
   decodeValue,
   encodeValue,
+  type Failure,
   hasReads,
   NO_ATTACHMENTS,
   orderedKey,
@@ -216,7 +217,11 @@ function causeOfLoss(
  * The fields that a new instance of `from` needs, and loses in the upgrade to `to`, or the mistake
  * for which that is refused. The upgrade is run only if the declarations leave some at risk.
  */
-async function lossesOf(from: Tried, to: Tried, plan: UpgradePlan): Promise<{ deleted?: string[]; mistake?: string }> {
+async function lossesOf(
+  from: Tried,
+  to: Tried,
+  plan: UpgradePlan
+): Promise<{ deleted?: string[]; mistake?: string }> {
   const moved = plan.renamed
     .filter(([, name]) => plan.fields.includes(name))
     .map(([field]) => field)
