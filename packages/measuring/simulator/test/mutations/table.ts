@@ -213,7 +213,7 @@ const REQUESTS: readonly Mutation[] = [
   },
   {
     what: 'carries out a retry beside the attempt that is in flight',
-    caughtBy: 1,
+    caughtBy: 'own-first-write-in-flight.txt',
     file: 'dht/request-path/src/request/receipts.ts',
     find: 'if (inFlight !== undefined) {',
     replace: 'if (false) {'
@@ -234,7 +234,7 @@ const REQUESTS: readonly Mutation[] = [
   },
   {
     what: 'passes a refusal on although an earlier coordinator may write',
-    caughtBy: 'a-delete-that-arrived-twice.txt',
+    caughtBy: 'hint-for-a-full-home-outlives-a-deletion.txt',
     file: 'dht/request-path/src/request/failover.ts',
     find: 'if (!route.isInDoubt) return failure',
     replace: 'return failure'
@@ -336,7 +336,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'drops a hint although a newer copy was kept meanwhile',
-    caughtBy: 'a-delete-that-arrived-twice.txt',
+    caughtBy: 'a-merge-that-yields-late.txt',
     file: 'dht/replication/src/hints/hints.ts',
     find: 'sent === undefined || sent.isOutdated',
     replace: 'sent === undefined'
@@ -536,7 +536,7 @@ const MODEL: readonly Mutation[] = [
   },
   {
     what: 'brings back what was superseded',
-    caughtBy: 'duplicate-get-refused.txt',
+    caughtBy: 'a-merge-that-yields-late.txt',
     file: 'dht/model/src/record/record.ts',
     find: 'if (!covers(b.context, sibling.dot) || hasSibling(b, sibling.dot))',
     replace: 'if (sibling.dot.counter > 0)'
