@@ -63,6 +63,14 @@ for (const ordered of [true, false])
     assert.deepEqual(await shop.call('show'), { later: [], coupon: 'NEW' })
   })
 
+test('onUpgrade may leave undefined in a field that had no value', async () => {
+  await using shop = await start()
+  await shop.deploy(VOUCHER)
+  await shop.call('take')
+  assert.equal(await shop.deploy(`${VOUCHER}; onUpgrade() { this.next = this.next?.trim() }`), '')
+  assert.deepEqual(await shop.call('show'), { later: [] })
+})
+
 test('a removed field that returns with another visibility is not new', async () => {
   await using shop = await start()
   await shop.deploy(`${VOUCHER}; n = 0; gone = 1; add() { this.n++ }`)

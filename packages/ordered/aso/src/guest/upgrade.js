@@ -274,19 +274,20 @@ export const upgradeHandlerOf = (Class, declared) => {
     // migrated.
     const given = hiding.length === 0 ? previous : new Proxy(previous, { get })
 
+    // The fields that onUpgrade must not leave undefined: those with an initialiser, unless they
+    // are optional or have no value to lose. One that returns to the class has to get a value.
+    const returning = [...plan.lost, ...(plan.converted ?? [])]
+    const valued = (declared.initialised ?? []).filter(
+      (field) =>
+        !declared.optional.includes(field) &&
+        (returning.includes(field) || (Object.hasOwn(state, field) && state[field] !== undefined))
+    )
     const complete = veilPrivateFields(state, true)
     return afterHook(own.onUpgrade?.call(state, given, caller), (answer) => {
       const result = complete(answer === given ? previous : answer)
       if (result === null) return null
       const returned = checkedResult('onUpgrade', result) ?? state
       checkKeptFields(declared, state, returned, plan)
-      // The fields that onUpgrade must not leave undefined: those with an initialiser, unless they
-      // are optional, or are new and their initial value is itself undefined.
-      const valued = (declared.initialised ?? []).filter(
-        (field) =>
-          !declared.optional.includes(field) &&
-          (!added.includes(field) || initial[field] !== undefined)
-      )
       checkDefined('onUpgrade', returned, valued)
       const next = Object.isExtensible(returned) ? returned : { ...returned }
       for (const [from] of renamed) delete next[from]
