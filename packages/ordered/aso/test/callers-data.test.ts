@@ -150,6 +150,70 @@ test('onPut, onUpgrade and onMerge reach private fields, and their copies of thi
   )
 })
 
+test('a new instance in onUpgrade does not reset the private fields that are copied over it', async (t) => {
+  const incoming = { name: 'Ann', '#score': 5 }
+  for (const [body, score] of Object.entries({
+    'return { ...new Best(), ...previous }': 5,
+    'return { ...new Best(), ...this }': 5,
+    'return Object.assign(new Best(), this)': 5,
+    'Object.assign(this, { ...new Best(), ...previous })': 5,
+    'const next = Object.assign(new Best(), previous); next.#score++; return next': 6,
+    'Object.assign(this, new Best(), { name: previous.name })': 0
+  })) {
+    const code = await bundled(t, {
+      'best.js': `export default class Best { name = ''; #score = 0; onUpgrade(previous) { ${body} } }`
+    })
+    const { state } = succeeded(await run(code, { type: 'upgrade', incoming }))
+    assert.deepEqual(state, { name: 'Ann', '#score': score }, body)
+  }
+})
+
+test('a sibling that lacks a private field erases it only if onMerge picks that sibling', async (t) => {
+  const states = [{ n: 1, '#token': 'a' }, { n: 2 }]
+  const siblings = states.map((state, at) => ({ state, version: `${at}`, writtenAt: at }))
+  for (const [body, expected] of Object.entries({
+    'return { ...a.state, ...b.state }': { n: 2, '#token': 'a' },
+    'Object.assign(this, a.state, b.state)': { n: 2, '#token': 'a' },
+    'return { ...b.state }': { n: 2 },
+    'return b.state': { n: 2 }
+  })) {
+    const code = await bundled(t, {
+      'a.js': `export default class { n = 0; #token; onMerge([a, b]) { ${body} } }`
+    })
+    const { state } = succeeded(await run(code, { type: 'merge', siblings }, states[0]))
+    assert.deepEqual(state, expected, body)
+  }
+})
+
+test('a class as a type has all its public members, and `this` is the deployed class', async (t) => {
+  const code = await bundled(t, {
+    'user.ts': `import { Entity } from './entity.ts'
+      import type { Point } from './point.js'
+      type Day = Date
+      class Bag { size = 0; [key: string]: unknown }
+      export default class User extends Entity {
+        born?: Day
+        #name = ''
+        get name() { return this.#name }
+        set name(name: string) { this.#name = name.trim() }
+        private set role(role: string) {}
+        take(bag: Bag, point: Point) { return [bag, point] }
+      }`,
+    'entity.ts': `export class Entity {
+      patch(changes: Partial<this>) { Object.assign(this, changes) }
+      read<K extends keyof this>(key: K) { return this[key] }
+    }`,
+    'point.js': `export class Point { kind = 'point'; constructor(x) { this.x = x } }`
+  })
+  const user = await instanceOf(code)
+  await user.call('patch', { name: ' Ann ', born: 0 })
+  assert.equal(await user.call('read', 'name'), 'Ann')
+  assert.deepEqual(await user.call('read', 'born'), new Date(0))
+  assert.deepEqual(await user.call('take', { any: 1 }, { x: 1 }), [{ any: 1 }, { x: 1 }])
+  for (const changes of [{ name: 1 }, { role: 'admin' }, { extra: 1 }])
+    assert.equal(failed(await user.attempt('patch', changes)).thrown, 'ARGUMENTS_INVALID')
+})
+
 test('an argument with a property that its type lacks is refused, by that name', async (t) => {
   // Unless a case names a wrong value, that is the fitting one with the property `extra`.
   const cases: [type: string, fitting: Value, wrong?: Value][] = [
@@ -160,6 +224,7 @@ test('an argument with a property that its type lacks is refused, by that name',
     ['Named & { age: number }', { name: 'a', age: 1 }],
     ["Named & ({ kind: 'a' } | { kind: 'b'; extra: number })", { name: 'a', kind: 'a' }],
     ['{ at: { x: number } } & { at: { y: number } }', { at: { x: 1, y: 2 } }],
+    ['{ at: Named | null } & { at: { y: number } | null }', { at: { name: 'a', y: 2 } }],
     ['Partial<Aged>', { age: 1 }],
     ["Partial<Omit<Aged & { extra: number }, 'extra'>>", { age: 1 }],
     ["Pick<Unknown, 'name'>", { name: 'a' }],

@@ -16,6 +16,7 @@ import type {
 } from '@babel/types'
 import type { Module } from '../bundle/module.ts'
 import { isTypeScript } from '../files.ts'
+import type { Declared } from './chain.ts'
 import { Conversions } from './conversions.ts'
 import { annotationOf, type ObjectType, ObjectTypes, type Property } from './object-types.ts'
 import { genericsOf, type Scope, type Scoped, type TypeNames, typeParametersOf } from './types.ts'
@@ -46,8 +47,14 @@ export class ArgumentChecks {
   readonly #objectTypes: ObjectTypes
   readonly #names: TypeNames
   readonly #conversions: Conversions
+  readonly #self: Scoped | undefined
 
-  constructor(names: TypeNames) {
+  /** @param self the deployed class, which the type `this` stands for in its base classes too */
+  constructor(names: TypeNames, self?: Declared) {
+    this.#self = self && {
+      node: self.node,
+      scope: { module: self.module, generics: genericsOf(self.node) }
+    }
     this.#names = names
     this.#objectTypes = new ObjectTypes(names)
     this.#conversions = new Conversions(names, this.#functions, (type, scope) =>
@@ -80,7 +87,7 @@ export class ArgumentChecks {
     const scope = {
       module,
       generics: [...genericsOf(node), ...genericsOf(method)],
-      self: node,
+      self: this.#self,
       method
     }
     const parameters = method.params
@@ -205,7 +212,13 @@ export class ArgumentChecks {
       this.#names.alternatives(node, scope).some(isNoRecord)
     )
     if (others.length === 0) return this.#object(types, value)
-    return all(others.map(({ node, scope }) => this.#test(node, value, scope)))
+    const separately = all(others.map(({ node, scope }) => this.#test(node, value, scope)))
+    // In `(Named | null) & Aged` an object has the properties of both.
+    const records = types.map(({ node, scope }) =>
+      this.#names.alternatives(node, scope).filter((one) => !isNoRecord(one))
+    )
+    if (separately === ANY || records.some(({ length }) => length !== 1)) return separately
+    return `(${this.#object(records.flat(), value)} || ${separately})`
   }
 
   /** The test of an object that has all of these types, and no property that they lack. */

@@ -58,7 +58,7 @@ export async function compileClass(sources: Sources): Promise<CompiledClass | un
   const names = new TypeNames()
   for (const { module } of chain) await names.read(module, sources)
   await warnOfUnstorableFields(chain, names, sources)
-  const checks = new ArgumentChecks(names)
+  const checks = new ArgumentChecks(names, exported)
   const tableOf = async (isStatic: boolean): Promise<string> => {
     const entries = (await publicMethods(chain, sources, isStatic)).map(
       ({ name, method, declarer }) => {

@@ -113,7 +113,7 @@ export class Conversions {
         ]
       }
       case 'TSThisType':
-        return part(scope.self, 'same')
+        return scope.self ? this.#partsOf(scope.self, derived) : []
       case 'ClassDeclaration':
       case 'ClassExpression': {
         if (derived.includes(node)) return []

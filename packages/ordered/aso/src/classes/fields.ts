@@ -20,7 +20,8 @@ import {
 import { type Declared, membersIn } from './chain.ts'
 
 const DECLARE = '__declarePrivate'
-const IMPORT = `\nimport { declarePrivate as ${DECLARE} } from 'halley:guest/privates.js'`
+const SETTLE = '__settlePrivateFields'
+const IMPORT = `\nimport { declarePrivate as ${DECLARE}, settlePrivateFields as ${SETTLE} } from 'halley:guest/privates.js'`
 
 const STORABLE_CLASSES = new Set(['Array', 'Object', 'Uint8Array', 'Date', 'Map', 'Set'])
 
@@ -148,8 +149,10 @@ export function renamePrivates(chain: readonly Declared[]): Map<Module, MagicStr
     // The keys are declared at the top of the file, but after a `#!` line, which must stay first.
     text.appendLeft(module.text.match(/^#!.*\n/)?.[0].length ?? 0, `var ${keys.join(', ')};`)
     // The class keeps one real private field. By that field the sandbox recognises another instance
-    // of this class inside the state, which it must not store.
-    if (fields.length > 0) text.appendLeft((node.body.start ?? 0) + 1, `#${PRIVATE_KEY};`)
+    // of this class inside the state, which it must not store. It comes last, so that its
+    // initialiser sees the others.
+    if (fields.length > 0)
+      text.appendRight((node.body.end ?? 0) - 1, `;#${PRIVATE_KEY} = ${SETTLE}(this);`)
   }
   for (const text of edits.values()) text.append(IMPORT)
   return edits

@@ -2,7 +2,8 @@
 // types such as `Partial`. The check of an argument (arguments.ts) needs them all at once, because
 // it refuses any other property.
 import type { Class, Node, TSInterfaceDeclaration } from '@babel/types'
-import { keyOf } from '../syntax/tree.ts'
+import { isTypeScript } from '../files.ts'
+import { descendantsOf, fieldOf, keyOf } from '../syntax/tree.ts'
 import { extendsRoom } from './chain.ts'
 import type { Scope, Scoped, TypeNames } from './types.ts'
 
@@ -86,7 +87,7 @@ export class ObjectTypes {
       case 'ClassExpression':
         return this.#ofClass(node, scope)
       case 'TSThisType':
-        return this.of(scope.self, scope)
+        return this.of(scope.self?.node, scope.self?.scope ?? scope)
       case 'TSTypeReference':
         return this.#named(node.typeName, node.typeArguments?.params ?? [], scope)
       case 'TSInterfaceHeritage':
@@ -102,12 +103,18 @@ export class ObjectTypes {
   }
 
   /**
-   * A class stands for its fields. None is required, because the compiler cannot tell which of them
-   * an instance sends.
+   * A class stands for its members. None is required, because the compiler cannot tell which of
+   * them an instance sends.
    */
   #ofClass(node: Class, scope: Scope): ObjectType[] {
     const properties = new Map<string, Property>()
-    for (const { name, type, accessibility } of fieldsOf(node)) {
+    // JavaScript declares a field by assigning to it.
+    if (!isTypeScript(scope.module.path))
+      for (const one of descendantsOf(node.body)) {
+        const name = one.type === 'AssignmentExpression' ? fieldOf(one.left) : undefined
+        if (name !== undefined && !name.startsWith('#')) properties.set(name, UNTYPED)
+      }
+    for (const { name, type, accessibility } of [...methodsOf(node), ...fieldsOf(node)]) {
       const isHidden = accessibility === 'private' || accessibility === 'protected'
       properties.set(name, {
         types: type ? [{ node: type, scope }] : [],
@@ -117,7 +124,8 @@ export class ObjectTypes {
     }
     const base = extendsRoom({ node, module: scope.module }) ? undefined : node.superClass
     const bases = base ? this.#named(base, [], scope) : [EMPTY]
-    return bases.map((one) => extension(one, { ...EMPTY, properties }))
+    const isOpen = node.body.body.some(({ type }) => type === 'TSIndexSignature')
+    return bases.map((one) => extension(one, { ...EMPTY, properties, isOpen }))
   }
 
   /**
@@ -203,6 +211,23 @@ export function fieldsOf({ body }: Class) {
       return { name: target.name, type: annotationOf(target), accessibility: one.accessibility }
     })
   })
+}
+
+/**
+ * The public accessors and methods of a class's instances. An accessor has the type that its setter
+ * takes, and so follows its getter.
+ */
+function methodsOf({ body }: Class) {
+  return body.body
+    .filter((member) => member.type === 'ClassMethod' || member.type === 'TSDeclareMethod')
+    .toSorted((a, b) => Number(a.kind === 'set') - Number(b.kind === 'set'))
+    .flatMap((member) => {
+      const { kind, params, accessibility } = member
+      const name = member.static || kind === 'constructor' ? undefined : keyOf(member)
+      const type = kind === 'set' && params[0] ? annotationOf(params[0]) : undefined
+      const isPublic = (accessibility ?? 'public') === 'public'
+      return name === undefined || !isPublic ? [] : { name, type, accessibility }
+    })
 }
 
 export function annotationOf(node: Node): Node | undefined {

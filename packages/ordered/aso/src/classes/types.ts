@@ -13,7 +13,7 @@ export interface Scope {
   /** The type parameters, which hide the file's types of the same name. */
   readonly generics: readonly string[]
   /** The class that the type `this` stands for. */
-  readonly self?: Node
+  readonly self?: Scoped | undefined
   /** The method that declares some of the type parameters. */
   readonly method?: Node
 }

@@ -91,6 +91,34 @@ export const linkPrivateFields = (state) => {
 }
 
 /**
+ * Marks a sibling's state that lacks a private field, and its copies. The field stays absent if
+ * onMerge picks that sibling. An `undefined` in its place would erase it in `{ ...a, ...b }`.
+ */
+const LACKS_FIELDS = /* @__PURE__ */ Symbol()
+
+/** The `this` of the author's onUpgrade or onMerge, while that runs. @type {State | undefined} */
+let veiledState
+
+/**
+ * Runs after the fields of each new instance of the class. One that onUpgrade or onMerge makes gets
+ * the stored form. Otherwise `{ ...new Shop(), ...previous }` would have each private field twice,
+ * and the initial value would win.
+ * @param {State} instance
+ */
+export const settlePrivateFields = (instance) => {
+  if (veiledState === undefined) return
+  for (const [name, key] of privateFieldKeys)
+    if (Object.prototype.propertyIsEnumerable.call(instance, key)) {
+      instance[name] = Reflect.get(instance, key)
+      Reflect.deleteProperty(instance, key)
+      // `{ ...new Shop(), ...this }` has to copy the field too. No reply or state keeps a symbol.
+      if (veiledState[name] !== undefined)
+        Reflect.defineProperty(veiledState, key, { enumerable: true })
+    }
+  linkPrivateFields(instance)
+}
+
+/**
  * Prepares `this`, in its stored form, for onUpgrade or onMerge. These hooks may copy private
  * fields from stored states by name, as with `Object.assign(this, previous)`. So the fields keep
  * their stored names, and are only made non-enumerable.
@@ -112,14 +140,24 @@ export const veilPrivateFields = (state, showsFormer) => {
   // Defining a field above has created it, as undefined, if the state lacked it. Such a field is
   // removed again unless the hook has set it.
   const absent = names.filter((name) => !stored.includes(name))
+  veiledState = state
   return (result) => {
+    veiledState = undefined
     for (const name of names.filter((name) => Object.hasOwn(state, name)))
       if (state[name] === undefined && absent.includes(name)) Reflect.deleteProperty(state, name)
       else Reflect.defineProperty(state, name, { enumerable: true })
     if (typeof result !== 'object' || result === null || Array.isArray(result) || result === state)
       return result
-    const given = storedFormOf(/** @type {State} */ (result))
-    const kept = names.filter((name) => Object.hasOwn(state, name) && !Object.hasOwn(given, name))
+    // Another instance of the class can be stored only as a plain object.
+    const isInstance = Object.getPrototypeOf(result) === Object.getPrototypeOf(state)
+    const given = storedFormOf(/** @type {State} */ (isInstance ? { ...result } : result))
+    const isOfSibling = Object.hasOwn(result, LACKS_FIELDS)
+    const kept = names.filter(
+      (name) =>
+        Object.hasOwn(state, name) &&
+        !Object.hasOwn(given, name) &&
+        !(isOfSibling && privateFieldKeys.has(name))
+    )
     if (kept.length === 0) return given
     return { ...given, ...Object.fromEntries(kept.map((name) => [name, state[name]])) }
   }
@@ -132,9 +170,8 @@ export const mergeHandlerOf = (onMerge) =>
     showPrivateFields()
     for (const { state } of siblings) {
       linkPrivateFields(state)
-      // A field that a sibling lacks stays absent if the hook picks that sibling.
-      for (const name of privateFieldKeys.keys())
-        if (!Object.hasOwn(state, name)) state[name] = undefined
+      if (privateFieldKeys.keys().some((name) => !Object.hasOwn(state, name)))
+        Reflect.set(state, LACKS_FIELDS, true)
     }
     const complete = veilPrivateFields(this, false)
     const result = onMerge.call(this, siblings, ...rest)
