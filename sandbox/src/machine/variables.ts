@@ -160,6 +160,11 @@ export function firstDiscarded(
   stored: readonly Pointer[]
 ): Change | undefined {
   const objects = new Set(stored.map((value) => heap.objectAt(value)).filter(Boolean))
+  // The private fields of a class are under symbols, and so in no slot.
+  for (const at of [...objects])
+    for (const { name, value } of heap.propertiesOf(at))
+      if (name === undefined && value !== 0 && heap.objectAt(value) !== 0)
+        objects.add(heap.objectAt(value))
   // The loop also visits the objects that it adds.
   for (const at of objects)
     for (const { low, high } of slotsOf(heap, { at, isCell: false }, (at) => heap.word(at)))
@@ -186,7 +191,11 @@ class Walk {
     this.#functions = functions
     this.#met = new Set([0, self])
     const byWriter = Object.groupBy(functions.all(), (one) => functions.writerOf(one)!)
-    for (const one of byWriter.package ?? [])
+    // A file that is imported with `import()` sets its variables in the event that first needs it.
+    const pending = (byWriter.author ?? []).filter((one) =>
+      FILE_NAME.test(this.#heap.nameOfFunction(one))
+    )
+    for (const one of [...(byWriter.package ?? []), ...pending])
       for (const { cell } of functions.capturedBy(one)) this.#met.add(cell)
     for (const one of byWriter.author ?? []) this.#addObject(one, '')
     // The loop also visits the holders that it adds.
@@ -296,6 +305,9 @@ class Walk {
 function newBlock(): Block {
   return { values: Array(BLOCK_WORDS).fill(0), holders: Array(BLOCK_WORDS).fill(undefined) }
 }
+
+/** The bundler names the function with a file's top level after that file. */
+const FILE_NAME = /\.(?:[cm]?[jt]sx?|json)$/
 
 const FOREIGN: readonly (string | undefined)[] = ['package', 'halley']
 

@@ -81,6 +81,27 @@ test('packages keep their counters, and a constant serves as an initial value', 
   assert.deepEqual(await ledger.call('tag', 'old'), [['new', 'old'], []])
 })
 
+test('a constant serves as the value of a private field', async (t) => {
+  const source = `const NONE = []
+    export default class { #tags; tag(tag) { (this.#tags ??= NONE).push(tag); return this.#tags } }`
+  const item = await instanceOf(await bundled(t, { 'item.js': source }))
+  assert.deepEqual(await item.call('tag', 'new'), ['new'])
+})
+
+test('loading a file with import() changes no variable', async (t) => {
+  const code = await bundled(t, {
+    'shop.ts': `let calls = 0
+      export default class {
+        async price() { return (await import('./prices.ts')).PRICES.tea }
+        count() { calls++ }
+      }`,
+    'prices.ts': 'export const PRICES = { tea: 3 }'
+  })
+  const shop = await instanceOf(code)
+  assert.equal(await shop.call('price'), 3)
+  assert.match(failed(await shop.attempt('count')).message, /changed `calls`/)
+})
+
 test('a query function follows the rule too', async (t) => {
   const code = await bundled(t, {
     'a.ts': `import { indexes } from 'halley-dht/object'
