@@ -20,6 +20,8 @@ test('onJoin refuses by returning any falsy value, and admits if it returns no v
         if (how === 'async') return this.#roleOf(user)
         if (how === 'password') return password && password === 'sesame'
         if (how.endsWith('base')) return super.onJoin(connection, how)
+        if (how === 'chosen') return password ? false : super.onJoin(connection, how)
+        if (how === 'kept') { const info = super.onJoin(connection, how); return info }
         if (how === 'bare') return
         const inner = () => { return undefined }
         if (inner() !== undefined) return false
@@ -32,5 +34,5 @@ test('onJoin refuses by returning any falsy value, and admits if it returns no v
     await assert.rejects(join(node, how, ''), { code: 'REFUSED', message: /falsy value/ }, how)
     await join(node.as('ann'), how, 'sesame')
   }
-  for (const how of ['base', 'bare', 'end']) await join(node, how)
+  for (const how of ['base', 'chosen', 'kept', 'bare', 'end']) await join(node, how)
 })

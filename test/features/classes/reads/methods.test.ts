@@ -179,6 +179,7 @@ test('a class does not compile if a condition is a promise', async () => {
     'return user && isMember(user)',
     'let asked; if (user) asked = isMember(user); if (!asked) return',
     'let last = isMember(user); last = await last; if (!last) return',
+    'const ask = () => { if (!user) return; return isMember(user) }; const asked = ask(); if (asked) await asked',
     "return ['a'].map((id) => orgOf(id).isMember(user))",
     'const shared = isMember(user); return [await shared].filter((shared) => !shared)'
   ]

@@ -3,8 +3,8 @@
 // another instance (`comet.object`, `comet.queries`). It is always truthy, so such a check admits
 // everybody, and TypeScript accepts most forms.
 //
-// The search follows variables, functions and the methods of `this`. A name that is assigned to, or
-// whose declarations differ, is not reported.
+// The search follows variables, functions and the methods of `this`. A name that is assigned to or
+// awaited, or whose declarations differ, is not reported.
 
 import type { Node } from '@babel/types'
 import { nameOf, Scopes } from '../syntax/scopes.ts'
@@ -26,13 +26,19 @@ type Kind = 'promise' | 'remote'
 export function unawaitedChecks(program: Node): Node[] {
   const conditions: Node[] = []
   const callbacks: Node[] = []
+  const awaited: Node[] = []
   walk(program, (node) => {
+    if (node.type === 'AwaitExpression') awaited.push(node.argument)
     conditions.push(...conditionsIn(node))
     if (node.type !== 'CallExpression' || node.callee.type !== 'MemberExpression') return
     if (node.arguments[0] && SEARCHES.test(lastNameIn(node.callee)))
       callbacks.push(node.arguments[0])
   })
   const scopes = new Scopes(program)
+  const awaitedVariables = new Set(awaited.flatMap((node) => scopes.declarationsOf(node)))
+  // `if (pending) await pending` asks whether a function has returned a promise at all.
+  const isAwaited = (node: Node) =>
+    scopes.declarationsOf(node).some((one) => awaitedVariables.has(one))
   const is = (kind: Kind, node: Node, depth: number): boolean => {
     if (depth === DEPTH) return false
     if (node.type !== 'CallExpression')
@@ -55,7 +61,7 @@ export function unawaitedChecks(program: Node): Node[] {
     return !!result && is(kind, result, depth + 1)
   }
   return [
-    ...conditions.filter((node) => is('promise', node, 0)),
+    ...conditions.filter((node) => !isAwaited(node) && is('promise', node, 0)),
     ...callbacks.filter((node) => returns('promise', node, 0))
   ]
 }

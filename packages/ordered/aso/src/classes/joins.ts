@@ -6,6 +6,7 @@
 import type { Node } from '@babel/types'
 import MagicString from 'magic-string'
 import type { Module } from '../bundle/module.ts'
+import { Scopes } from '../syntax/scopes.ts'
 import { childrenOf, isFunction, keyOf } from '../syntax/tree.ts'
 import { type Declared, membersIn } from './chain.ts'
 
@@ -17,12 +18,15 @@ export function markVerdicts(chain: readonly Declared[], edits: Map<Module, Magi
   const changed = new Set<MagicString>()
   for (const { module, member } of membersIn(chain)) {
     if (member.type !== 'ClassMethod' || keyOf(member) !== 'onJoin') continue
+    // The result of `super.onJoin(…)` is not wrapped, also where a constant holds it. The base
+    // class's onJoin is rewritten too, so if it returns undefined, it has admitted the client. An
+    // expression with an `operator`, such as `super.onJoin(…) && isOpen`, merely begins with that
+    // call, and is wrapped.
+    const isInherited = (value: Node): boolean =>
+      /^(?:await\s+)?super\.onJoin\b/.test(module.textOf(value)) && !('operator' in value)
+    const scopes = new Scopes(member)
     for (const value of returnedIn(member.body)) {
-      // `return super.onJoin(…)` is not wrapped. The base class's onJoin is rewritten too, so if it
-      // returns undefined, it has admitted the client. An expression with an `operator`, such as
-      // `super.onJoin(…) && isOpen`, merely begins with that call, and is wrapped.
-      if (/^(?:await\s+)?super\.onJoin\b/.test(module.textOf(value)) && !('operator' in value))
-        continue
+      if (isInherited(value) || scopes.holds(value, isInherited)) continue
       const text = edits.getOrInsertComputed(module, () => new MagicString(module.text))
       text.appendLeft(value.start ?? 0, ` ${VERDICT}((`)
       text.appendLeft(value.end ?? 0, '))')
@@ -34,6 +38,12 @@ export function markVerdicts(chain: readonly Declared[], edits: Map<Module, Magi
 
 /** The expressions that a function's body returns, without those of the functions inside it. */
 function returnedIn(node: Node): Node[] {
-  if (node.type === 'ReturnStatement') return node.argument ? [node.argument] : []
+  if (node.type === 'ReturnStatement') return node.argument ? branchesOf(node.argument) : []
   return isFunction(node) ? [] : childrenOf(node).flatMap(returnedIn)
+}
+
+/** `b` and `c` for `a ? b : c`. */
+function branchesOf(node: Node): Node[] {
+  if (node.type !== 'ConditionalExpression') return [node]
+  return [node.consequent, node.alternate].flatMap(branchesOf)
 }

@@ -13,6 +13,8 @@
 //
 //   { ...(from && { gte: from }) }
 //   const bounds = {}; if (from) bounds.gte = from
+//   let bounds = {}; if (from) bounds = { gte: from }
+//   from ? { gte: from } : {}
 import type { Node, ObjectExpression } from '@babel/types'
 import MagicString from 'magic-string'
 import type { Module } from '../bundle/module.ts'
@@ -73,8 +75,15 @@ function markFile(nodes: readonly Node[], text: () => MagicString, module: Modul
     hasCalls = true
   }
   const assignedTo = new Set(
-    nodes.flatMap(assignedOperator).map(({ object }) => module.textOf(object))
+    [
+      ...nodes.flatMap(assignedOperator).map(({ object }) => object),
+      ...nodes.flatMap(assignedRange)
+    ].map((object) => module.textOf(object))
   )
+  const markAsRange = (node: Node): void => {
+    const value = withoutTypes(node)
+    if (value.type === 'ObjectExpression') wrap(value, 'mark', ['range'])
+  }
   for (const node of nodes) {
     if (node.type === 'ObjectExpression') {
       const names = marksFor(node)
@@ -83,16 +92,18 @@ function markFile(nodes: readonly Node[], text: () => MagicString, module: Modul
       for (const { argument } of spreads) wrap(argument, 'carry')
     }
     if (node.type === 'CallExpression' && module.textOf(node.callee) === 'Object.assign') {
-      wrap(node, 'mark')
+      wrap(node, 'mark', node.arguments.some(spellsOperators) ? ['range'] : [])
       for (const source of node.arguments.slice(1))
         if (source.type !== 'SpreadElement') wrap(source, 'carry')
     }
     for (const { object, name } of assignedOperator(node)) wrap(object, 'mark', [name])
+    if (node.type === 'ConditionalExpression') {
+      const branches = [node.consequent, node.alternate]
+      if (branches.some(spellsOperators)) branches.filter(isEmptyLiteral).forEach(markAsRange)
+    }
     // Such an assignment may never run, so the literal that initialises its variable gets `range`.
     if (node.type !== 'VariableDeclarator' || node.id.type !== 'Identifier' || !node.init) continue
-    const value = withoutTypes(node.init)
-    if (value.type === 'ObjectExpression' && assignedTo.has(node.id.name))
-      wrap(value, 'mark', ['range'])
+    if (assignedTo.has(node.id.name)) markAsRange(node.init)
   }
   if (hasCalls && isModule) text().append(`\nimport * as ${NAMESPACE} from '${GUEST}'`)
 }
@@ -106,16 +117,40 @@ function assignedOperator(node: Node): { object: Node; name: string }[] {
   return OPERATORS.has(name) && !isOwnField ? [{ object, name }] : []
 }
 
-/** The marks of a literal: its own operators, and `range` if it spreads a literal that has any. */
-function marksFor({ properties }: ObjectExpression): string[] {
-  const spreads = properties.filter(({ type }) => type === 'SpreadElement').flatMap(descendantsOf)
-  const mayBeEmpty = spreads.some(
+/** The variable, if the node is an assignment such as `bounds = { gte: from }`. */
+function assignedRange(node: Node): Node[] {
+  return node.type === 'AssignmentExpression' && spellsOperators(node.right) ? [node.left] : []
+}
+
+function isEmptyLiteral(node: Node): boolean {
+  const value = withoutTypes(node)
+  return value.type === 'ObjectExpression' && value.properties.length === 0
+}
+
+/** Whether the node is or contains a literal with operators. */
+function spellsOperators(node: Node): boolean {
+  return descendantsOf(node).some(
     (one) => one.type === 'ObjectExpression' && operatorsIn(one.properties).length > 0
   )
+}
+
+/** The marks of a literal: its own operators, and `range` if it spreads a literal that has any. */
+function marksFor({ properties }: ObjectExpression): string[] {
+  const mayBeEmpty = properties.some((one) => one.type === 'SpreadElement' && spellsOperators(one))
   return [...operatorsIn(properties), ...(mayBeEmpty ? ['range'] : [])]
 }
 
 function operatorsIn(properties: ObjectExpression['properties']): string[] {
-  const names = properties.flatMap((one) => (one.type === 'ObjectProperty' && keyOf(one)) || [])
+  const names = properties.flatMap((one) => {
+    if (one.type !== 'ObjectProperty') return []
+    return keyOf(one) ?? textsOf(one.key)
+  })
   return names.filter((name) => OPERATORS.has(name))
+}
+
+/** The texts that a computed key chooses from, as in `[isReversed ? 'lt' : 'gt']`. */
+function textsOf(node: Node): string[] {
+  if (node.type === 'ConditionalExpression')
+    return [node.consequent, node.alternate].flatMap(textsOf)
+  return node.type === 'StringLiteral' ? [node.value] : []
 }
