@@ -141,6 +141,30 @@ describe('timers: which home runs one', () => {
     assert.deepEqual(stage.runs, [])
   })
 
+  it('homes that start together take their turns, also at a timer that is long overdue', () => {
+    const runs = ['A', 'B', 'C'].map((self) => {
+      const stage = new Stage(self)
+      stage.wallAhead = 3_600_000
+      stage.hold('k', 100)
+      stage.start().pass(3 * PATIENCE)
+      return stage.runs
+    })
+    assert.deepEqual(
+      runs,
+      [0, 1, 2].map((before) => [`k primary @${before * PATIENCE}`])
+    )
+  })
+
+  it('another home leaves a large backlog on the disk while it waits, and runs it later', () => {
+    const stage = new Stage('B')
+    stage.wallAhead = 3_600_000
+    for (let index = 0; index < 5_000; index++) stage.hold(`k${index}`, 100)
+    stage.start().pass(PATIENCE - 1)
+    assert.deepEqual([stage.runs, stage.timers.size], [[], 0])
+    stage.pass(60_000)
+    assert.equal(stage.runs[0], 'k0 primary @60000')
+  })
+
   it('homes that are down are skipped', () => {
     const stage = new Stage('B').start()
     stage.down.add('A')

@@ -148,6 +148,8 @@ export class Timers {
   /** The disk has no timers beyond the horizon. */
   #isComplete = false
   #reading: Reading = 'first'
+  /** When the first page came, by the monotonic clock. */
+  #startedAt = Number.NEGATIVE_INFINITY
   /** How far the wall clock was ahead of the monotonic one at the last check. */
   #lastWallAhead = Number.NEGATIVE_INFINITY
 
@@ -161,6 +163,7 @@ export class Timers {
    */
   upcoming(entries: readonly TimerEntry[], last: boolean): void {
     const reading = this.#reading
+    if (reading === 'first') this.#startedAt = this.#init.now()
     this.#reading = 'nothing'
     if (reading === 'review') this.#takeReviewed(entries, last)
     else if (reading === 'first' && !last && this.#isOverdue(entries.at(-1))) this.#skipOverdue()
@@ -307,9 +310,17 @@ export class Timers {
     }
     if (replica !== undefined && replica <= wall()) return this.#run(alarm, 'replica')
 
-    // Each earlier home gets its chance to run a primary timer first.
-    const takeOverAt = (primary ?? Number.POSITIVE_INFINITY) + homesBefore * options.timerPatienceMs
+    // Each earlier home gets its chance to run a primary timer first. That also holds for a timer
+    // that was overdue at the start, or homes that start together would all run it, and conflict.
+    const startedAt = Math.floor(this.#startedAt + this.#wallAhead)
+    const since = Math.max(primary ?? Number.POSITIVE_INFINITY, startedAt)
+    const takeOverAt = since + homesBefore * options.timerPatienceMs
     if (takeOverAt <= wall()) return this.#run(alarm, 'primary')
+    // The backlog of the start may be too large to wait in memory.
+    if (alarm.kind === 'reviewed' && since === startedAt && alarm.nextDue === 'unchanged') {
+      this.#leave(alarm)
+      alarm.nextDue = 'none'
+    }
     if (alarm.nextDue === 'unchanged')
       this.#wait(alarm, Math.min(takeOverAt, replica ?? takeOverAt))
     this.#release(alarm)
