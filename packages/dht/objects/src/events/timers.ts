@@ -61,13 +61,29 @@ type Program = Pick<Code, 'source' | 'handlers'>
 
 /**
  * Whether the code gets the default timer `tick`, which is Comet's periodic call of onTimer. Code
- * that names setTimer anywhere in its text chooses its own times, and so does every instance of a
+ * that names setTimer outside its comments chooses its own times, and so does every instance of a
  * class.
  */
 export function getsDefaultTimer({ source, handlers }: Program): boolean {
-  return (
-    handlers.includes('onTimer') && !/\bsetTimer\b/.test(source) && parseStub(source) === undefined
-  )
+  return handlers.includes('onTimer') && !namesSetTimer(source) && parseStub(source) === undefined
+}
+
+/** These bound the work, because the code may be a stranger's. */
+const MAX_MENTIONS = 16
+const LINE_CHARACTERS = 256
+
+/**
+ * The beginning of a line that ends within a comment. A tick that nobody expects can do harm, so
+ * `//` after a quote or a slash does not count: it may be in a string or a regular expression.
+ */
+const COMMENT_SO_FAR = /\n(?:[^\n'"`/]*\/\/.*|[ \t]*(?:\/\*|\* )(?:(?!\*\/).)*)$/
+
+function namesSetTimer(source: string): boolean {
+  return source.matchAll(/\bsetTimer\b/g).some(({ index }, count) => {
+    const start = index - LINE_CHARACTERS
+    const before = start < 0 ? `\n${source.slice(0, index)}` : source.slice(start, index)
+    return count >= MAX_MENTIONS || !COMMENT_SO_FAR.test(before)
+  })
 }
 
 /** The timers of a new object. @param actions what its onPut has set and cleared */

@@ -205,8 +205,8 @@ describe('a tick of the object', () => {
     }
     const tick = timer('tick', 900, 300)
     // `given` marks the default timer. The results are the number of runs, and the timers left.
-    assert.deepEqual(after('// timer setTimer', { ...tick, given: true }), [0, ''])
-    assert.deepEqual(after('// timer setTimer', tick), [1, 'tick 1200'])
+    assert.deepEqual(after('// timer\nsetTimer', { ...tick, given: true }), [0, ''])
+    assert.deepEqual(after('// timer\nsetTimer', tick), [1, 'tick 1200'])
     assert.deepEqual(after('// timer', { ...tick, given: true }), [1, 'tick 1200'])
   })
 
@@ -331,9 +331,31 @@ describe('timers that handlers set', () => {
     assert.ok(tick !== undefined && tick.due >= 1_600 && tick.due < 1_660, 'spread over a tenth')
   })
 
+  it('of code that names setTimer only in comments: the default one', () => {
+    const ticks = (text: string) =>
+      made(round({ ...put, code: `${code}\n${text}` }, record('{}'))).content?.timers !== undefined
+    for (const text of [
+      "// We don't call setTimer.",
+      'onTimer() { // needs no setTimer',
+      '/** No setTimer. */',
+      '/**\n * No setTimer.\n */'
+    ])
+      assert.equal(ticks(text), true, text)
+    for (const text of [
+      '// setTimer\ncomet.setTimer()',
+      '/* later */ comet.setTimer()',
+      '/*\n */ comet.setTimer()',
+      "log('http://a'); comet.setTimer()",
+      String.raw`/a\//.test(b); comet.setTimer()`,
+      '*times() { comet.setTimer() }',
+      "comet['setTimer']()"
+    ])
+      assert.equal(ticks(text), false, text)
+  })
+
   it('of code that names setTimer, or whose onPut clears the default one: none', () => {
     assert.equal(
-      made(round({ ...put, code: `${code} comet.setTimer` }, record('{}'))).content?.timers,
+      made(round({ ...put, code: `${code}\ncomet.setTimer` }, record('{}'))).content?.timers,
       undefined
     )
     const clear: TimerAction = { type: 'clear', name: 'tick' }
