@@ -62,6 +62,29 @@ test('every upgrade may read a field that the put has set, and other handlers re
   assert.equal(await stateAfter('given', `${members}, a: 1`, `${members}, a: 2`), 10)
 })
 
+test('a field that the put has set is no leftover if the upgrade keeps it, or never reads it', async () => {
+  for (const [at, members] of [
+    'onUpgrade({ name }) { Object.assign(this, { name, version: NEXT }) }',
+    'onUpgrade(old) { return { ...old, name: old.name, version: NEXT } }',
+    'onUpgrade(old) { this.version = NEXT; comet.log(old.name) }, title() { const { name } = this; return name }',
+    'onUpgrade(old) { this.version = NEXT; comet.log([comet.log].map((one) => one.name)) }',
+    // `seats` happens to have the value that `version` gets.
+    'onUpgrade() { this.version = NEXT }, isFull(taken) { return taken >= this.seats }'
+  ].entries()) {
+    const value = { name: 'trip', seats: 2 }
+    await node.put(`kept${at}`, { code: 'export default { version: 0 }', value })
+    const versions = ['1', '2'].map((next) => `version: 0, ${members.replace('NEXT', next)}`)
+    assert.deepEqual(await stateAfter(`kept${at}`, ...versions), { ...value, version: 2 }, members)
+  }
+})
+
+test('a conversion is noticed through an alias of the old state, and the error offers to keep the field', async () => {
+  const members = 'n: 0, onUpgrade(previous) { const old = previous ?? {}; this.n += old?.step }'
+  await stateAfter('alias', 'step: 2', members)
+  await assert.rejects(stateAfter('alias', `${members}, a: 1`), /reads step again.*initial value/)
+  assert.deepEqual(await stateAfter('alias', `${members}, step: 0`), { n: 4, step: 2 })
+})
+
 test('a field of another kind has to be assigned before it is filled', async () => {
   const filling = (initial: string, first: string, fill: string) =>
     `tags: ${initial}, onUpgrade({ tags }) { ${first}; for (const tag of tags) ${fill} }`

@@ -49,7 +49,7 @@ import {
 import { withUpgradedFields } from './crdt.ts'
 import { afterDeployMerge } from './deploy-merge.ts'
 import { unlessReverting } from './leftovers.ts'
-import { unlessMisreadingState } from './old-state.ts'
+import { fieldsOfOtherHandlers, unlessMisreadingState } from './old-state.ts'
 import { handlersInvalid, newCodeInvalid, putStep } from './put.ts'
 import { codeOf, commitPut } from './put-commit.ts'
 import { upgradedTimers } from './timers.ts'
@@ -89,7 +89,10 @@ export function deployStep(facts: EventFacts<PutRequest>): Step {
     const isRepeated = handles(version, 'onUpgrade') && !isClass(code)
     const checked = isRepeated
       ? unlessReverting(version, upgraded.outcome, {
-          declared: Object.keys(propertiesOf(loaded) ?? {}),
+          declared: [
+            ...Object.keys(propertiesOf(loaded) ?? {}),
+            ...fieldsOfOtherHandlers(code.source)
+          ],
           source: code.source
         })
       : upgraded.outcome

@@ -30,7 +30,7 @@ export function unlessReverting(
     // A field that had no value before loses nothing.
     const isOverwritten = before.has(name) && before.get(name) !== value
     if (leftover === undefined || !isOverwritten) continue
-    const message = `onUpgrade would overwrite ${name} with the old value of ${leftover}, which an earlier deploy has left in the state. It runs at every deploy, so remove that assignment, and delete this[${JSON.stringify(leftover)}]`
+    const message = `onUpgrade would overwrite ${name} with the old value of ${leftover}, which an earlier deploy has left in the state. It runs at every deploy, so remove that assignment, and delete this[${JSON.stringify(leftover)}]. To keep ${leftover}, give it an initial value`
     return { ok: false, failure: { code: 'VALUE_INVALID', message }, usage: outcome.usage }
   }
   return outcome

@@ -28,7 +28,8 @@ export function unlessMisreadingState(
 ): Outcome {
   if (!loaded.handlers.includes('onUpgrade') || version.code?.source === source) return outcome
   const [before, initial] = [propertiesOf(version) ?? {}, propertiesOf(loaded) ?? {}]
-  const named = namesInUpgrade(source)
+  const handler = upgradeIn(source)
+  const named = namesIn(handler)
   const ofOtherKind = Object.keys(initial).filter(
     (name) => named.has(name) && differInKind(before[name], initial[name])
   )
@@ -52,15 +53,22 @@ export function unlessMisreadingState(
   const changed = Object.keys(before).find(
     (name) => Object.hasOwn(after, name) && !areEqual(before[name], after[name])
   )
-  const namedBefore = namesInUpgrade(version.code?.source ?? '')
-  const converted = [...named.intersection(namedBefore)].find(
-    (name) => !Object.hasOwn(initial, name) && isKept(name, before, after) && !isUsed(name, source)
+  const readBefore = readFromPrevious(upgradeIn(version.code?.source ?? ''))
+  const keeps = usedFields(source).union(keysOfLiterals(handler.body))
+  const converted = [...readFromPrevious(handler).intersection(readBefore)].find(
+    (name) => !Object.hasOwn(initial, name) && isKept(name, before, after) && !keeps.has(name)
   )
   if (changed === undefined || converted === undefined) return outcome
   return failed(
     outcome,
-    `onUpgrade would change ${changed} while it reads ${converted} again, which an earlier deploy has left in the state. It runs at every deploy, so remove that conversion, and delete this[${JSON.stringify(converted)}]`
+    `onUpgrade would change ${changed} while it reads ${converted} again, which the code does not declare. It runs at every deploy, so if it converts ${converted}, remove that conversion, and delete this[${JSON.stringify(converted)}]. To keep ${converted}, give it an initial value`
   )
+}
+
+/** The fields that only the code outside onUpgrade uses. No rename has left such a field behind. */
+export function fieldsOfOtherHandlers(source: string): Set<string> {
+  const { parameters, body } = upgradeIn(source)
+  return usedFields(source).difference(new Set([...parameters, ...body]))
 }
 
 function assignFirst(name: string): string {
@@ -81,26 +89,62 @@ function isKept(name: string, before: Fields, after: Fields): boolean {
   return Object.hasOwn(before, name) && areEqual(before[name], after[name])
 }
 
-/** Whether the code uses the field, which may come from the put instead of an initial value. */
-function isUsed(name: string, source: string): boolean {
-  return new RegExp(String.raw`\bthis\.${RegExp.escape(name)}(?![\w$])`).test(source)
+/** The fields that the code takes from `this`. They may come from the put, and be undeclared. */
+function usedFields(source: string): Set<string> {
+  const uses = source.matchAll(/\bthis\.([\w$]+)|\{([^{}]{1,256})\}\s?=\s?this\b(?![.[])/g)
+  return new Set(uses.flatMap(([, name, pattern = '']) => (name ? [name] : tokensOf(pattern))))
 }
 
-/** The names of the properties that onUpgrade reads or writes, and the words of its parameters. */
-function namesInUpgrade(source: string): Set<string> {
-  const names = new Set<string>()
+/** The tokens of onUpgrade. There are none if the code has no such handler. */
+interface Handler {
+  readonly parameters: readonly string[]
+  readonly body: readonly string[]
+}
+
+function upgradeIn(source: string): Handler {
+  const [parameters, body]: [string[], string[]] = [[], []]
   const start = source.search(/\bonUpgrade\s*[(:]/)
-  if (start === -1) return names
-  const tokens = tokensOf(source.slice(start, start + HANDLER_TEXT_CHARACTERS))
+  if (start === -1) return { parameters, body }
   let depth = 0
-  let isInParameters = true
-  for (const [at, token] of tokens.entries()) {
+  let part = parameters
+  for (const token of tokensOf(source.slice(start, start + HANDLER_TEXT_CHARACTERS))) {
     if (/^[([{]$/.test(token)) depth++
     if (/^[)\]}]$/.test(token)) depth--
     const hasEnded = depth < 0 || (depth === 0 && token === ',')
     if (hasEnded) break
-    if (depth === 0 && /^[)>]$/.test(token)) isInParameters = false
-    if (isInParameters || tokens[at - 1] === '.') names.add(token)
+    if (depth === 0 && /^[)>]$/.test(token)) part = body
+    part.push(token)
+  }
+  return { parameters, body }
+}
+
+/** The properties that the handler reads or writes, and the words of its parameters. */
+function namesIn({ parameters, body }: Handler): Set<string> {
+  return new Set([...parameters, ...body.filter((_, at) => body[at - 1] === '.')])
+}
+
+/** The words of the parameters, and the properties that are read from these or their aliases. */
+function readFromPrevious({ parameters, body }: Handler): Set<string> {
+  const names = new Set(parameters)
+  const variables = new Set(parameters.filter((token) => /^[\w$]/.test(token)))
+  for (const [at, token] of body.entries()) {
+    if (!variables.has(token)) continue
+    const dot = body[at + 1] === '?' ? at + 2 : at + 1
+    if (body[dot] === '.') names.add(body[dot + 1] ?? '')
+    else if (body[at - 1] === '=') variables.add(body[at - 2] ?? '')
   }
   return names
+}
+
+/** A field that is the key of a literal is carried over, as in `return { title: old.title }`. */
+function keysOfLiterals(body: readonly string[]): Set<string> {
+  const keys = new Set<string>()
+  const open: string[] = []
+  for (const [at, token] of body.entries()) {
+    const isKey = /^[{,]$/.test(body[at - 1] ?? '') && /^[:,}]$/.test(body[at + 1] ?? '')
+    if (isKey && open.at(-1) === '{') keys.add(token)
+    if (/^[([{]$/.test(token)) open.push(token)
+    if (/^[)\]}]$/.test(token)) open.pop()
+  }
+  return keys
 }
