@@ -90,6 +90,7 @@ const HARMLESS = [
   ['const it = { a: 1 }', 'it.b = 1; delete it.b; Object.freeze(it)'],
   ['const it = new Map([[1, 2]])', 'for (const one of it) it.get(one); it.set(2, 1); it.delete(2)'],
   ['const it = []', 'it.push(1); it.pop()'],
+  ['const it = [1, {}]', 'Object.freeze(it)'],
   ['const root = globalThis, host = comet', 'root.n = host.hash("a"); root.local.n = 1'],
   ['const known = new WeakMap()', 'known.set(this, 1)'],
   ['function Point() { this.x = 1 }', 'new Point().x++'],

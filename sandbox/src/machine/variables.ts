@@ -20,6 +20,7 @@ import {
   DELETED,
   ENTRY,
   type Heap,
+  INTEGER_ATOM,
   OBJECT,
   SHAPE,
   TABLE,
@@ -361,8 +362,11 @@ function internalSlotsOf(heap: Heap, object: number, read: Read): Slot[] {
     return [{ low: read(read(first) + VIEW.buffer), high: TYPE.object }]
   switch (kind) {
     case CLASS.array:
-      // An array that is not dense has no elements here.
-      return valuesAt(read(object + OBJECT.second), read(object + OBJECT.third), read)
+      // An array that is not dense has its elements among the properties. Freezing moves them
+      // there, which is no change, so they have the same keys here.
+      return valuesAt(read(object + OBJECT.second), read(object + OBJECT.third), read).map(
+        (slot, index) => ({ key: INTEGER_ATOM + index, ...slot })
+      )
     case CLASS.date:
       return [valueAt(first, read)]
     case CLASS.map:
