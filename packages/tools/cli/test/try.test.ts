@@ -208,6 +208,18 @@ test('what an object logs or throws is printed without control characters', asyn
   assert.match(err, /onGet threw Error: \\u001b\[31m/)
 })
 
+test('an error with a code from the handler of a class is reported under that code alone', async (t) => {
+  const file = join(temporaryFolder(t), 'owned.ts')
+  await writeFile(
+    file,
+    "export default class { owner = ''; onPut({ user }) { this.owner = user } read() {} }"
+  )
+  for (const words of [['--event', 'put'], ['read']]) {
+    const { err } = await captured('try', file, ...words)
+    assert.match(err, /^halley: onPut left undefined in the field owner.*\(VALUE_INVALID\)$/m)
+  }
+})
+
 test('try names the limit that binds first, and takes the limits of a node', async (t) => {
   const file = join(temporaryFolder(t), 'grow.aso.js')
   await writeFile(

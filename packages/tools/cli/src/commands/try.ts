@@ -27,6 +27,7 @@ import {
   type Value
 } from '@halley/model'
 import {
+  classFailure,
   failure,
   methodFailure,
   newInstance,
@@ -216,7 +217,8 @@ async function report(
 ): Promise<string> {
   const { call, from, isBare, payload: given, incoming, previous, ...rest } = options
   const payload = given ?? (call && { value: payloadOf(call, from) })
-  const deployed = options.deployed === true || classNameOf(code) !== undefined
+  const isClass = classNameOf(code) !== undefined
+  const deployed = options.deployed === true || isClass
   const values = defined({
     payload: payload?.value,
     incoming: incoming?.value,
@@ -229,7 +231,7 @@ async function report(
     ...values
   }
   const limits = limitsByAuthor(readLimits(options))[deployed ? 'deployedLimits' : 'limits']
-  if (classNameOf(code) !== undefined) {
+  if (isClass) {
     const { state, rows, ordered, methods } = await newInstance(sandbox, code, file, trial, limits)
     if (isBare && options.json) return JSON.stringify({ ordered, methods, state: toJson(state) })
     if (isBare)
@@ -240,8 +242,10 @@ async function report(
     throw new CliError('METHOD_UNKNOWN', message, { file })
   }
   const { outcome, calls, rows } = await runEvent(sandbox, code, basename(file), trial, limits)
-  if (!outcome.ok)
-    throw call === undefined ? failure(file, outcome) : methodFailure(file, outcome, call[0])
+  if (!outcome.ok) {
+    if (call !== undefined) throw methodFailure(file, outcome, call[0])
+    throw isClass ? classFailure(file, outcome) : failure(file, outcome)
+  }
   const warnings = [
     ...(await warningsAbout(code, outcome, trial.ordered)),
     ...timerWarnings(outcome)

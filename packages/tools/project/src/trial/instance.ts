@@ -6,7 +6,7 @@ import { isPlainObject, type ObjectLimits, type Value } from '@halley/model'
 import type { Finished, Sandbox } from '@halley/sandbox'
 import { runEvent, type Trial } from '@halley/testing/trial'
 import type { ClassView } from 'halley'
-import { failure } from './show.ts'
+import { classFailure } from './show.ts'
 
 interface Instance extends Pick<ClassView, 'ordered' | 'methods'> {
   /** The state after the constructor and onPut, overridden by the properties that the user gave. */
@@ -31,7 +31,7 @@ export async function newInstance(
       { ...trial, ...step },
       limits
     )
-    if (!outcome.ok) throw failure(file, outcome)
+    if (!outcome.ok) throw classFailure(file, outcome)
     return { ...outcome, rows: written }
   }
   // A get with an empty list as its payload makes a class describe itself.

@@ -67,6 +67,14 @@ export function failure(main: string, failed: Failed): CliError {
   return new CliError(code, text, { ...details, file, usage, ...(logs && { logs }) })
 }
 
+/** The error for a failed handler of a class. As on a node, a code that it has thrown is kept. */
+export function classFailure(main: string, failed: Failed): CliError {
+  const { thrown, handler } = failed.error
+  return thrown === undefined || handler === undefined
+    ? failure(main, failed)
+    : methodFailure(main, failed, handler)
+}
+
 /**
  * The error as the caller of the method would get it from a node.
  * @param uncoded the error code to use if the thrown exception has none
