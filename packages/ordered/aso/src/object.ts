@@ -126,8 +126,7 @@ interface Handlers<Own extends object, Payload, Incoming> {
    * Runs when a timer of the object is due, and is retried if it fails. Code that never names
    * `setTimer` has a timer named `tick`, every ten minutes.
    *
-   * A comment that names `setTimer` counts too, unless the file is bundled. A deploy adds `tick`
-   * only if the old code did not qualify for it and the object has no timer.
+   * A deploy adds `tick` only if the old code did not qualify for it and the object has no timer.
    *
    * When a failed tick finally succeeds, `due` is the time of the first failure, and `missed`
    * counts the later ticks.
