@@ -27,6 +27,8 @@ export function callerOf(
     throw invalidRequest(
       'a request has one user: give a user who signs, a proof, a JWT, or a user to act as'
     )
+  if (address !== undefined && typeof address !== 'string')
+    throw invalidRequest('the option "address" takes a string; leave it out if there is none')
   // Built from `{}` for speed: V8 gives an empty literal room for four properties.
   const caller = {} as Mutable<Caller>
   caller.id = id

@@ -467,7 +467,8 @@ function checkOptions(options: TestNetworkOptions): void {
     unknownOption('createTestNetwork', options, OPTION_NAMES) ??
     optionFault('placement', NODE_OPTIONS.placement, placement)
   if (fault !== undefined) throw new RangeError(fault)
-  if (options.probationMs !== undefined && options.open !== true)
+  // A test that runs with and without `open` may share its other options.
+  if (options.probationMs !== undefined && options.open === undefined)
     throw new RangeError('probationMs needs open: true')
   const secrets = [options.secrets ?? []].flat()
   if (secrets.some((secret) => typeof secret !== 'string' || secret.trim() === ''))

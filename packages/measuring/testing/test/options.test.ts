@@ -113,3 +113,16 @@ test('the methods for classes and for operators refuse an option that they lack'
       message: RegExp(`is "${nearest}"$`)
     })
 })
+
+test('a private network accepts the options of an open one if it says so', async () => {
+  await using network = await createTestNetwork({ nodes: 3, open: false, probationMs: 600_000 })
+  assert.equal(network.nodes.length, 3)
+})
+
+test('an address that is no string fails the request, and not the node', async () => {
+  await using network = await createTestNetwork({ nodes: 3 })
+  for (const node of network.nodes) {
+    await assert.rejects(node.get('k', { address: null as never }), { code: 'REQUEST_INVALID' })
+    assert.equal((await node.get('k')).found, false)
+  }
+})
