@@ -168,6 +168,24 @@ test('a new instance in onUpgrade does not reset the private fields that are cop
   }
 })
 
+test('a copy of a stored state has its private fields', async (t) => {
+  const incoming = { '#score': 5 }
+  const edit = 'next.#score = (next.#score ?? 0) + 1; return next'
+  const code = await bundled(t, {
+    'best.js': `export default class Best {
+      #score = 0
+      onUpgrade(previous) { const next = structuredClone(previous); ${edit} }
+      onMerge([{ state }]) { const next = { ...state }; ${edit} }
+    }`
+  })
+  const siblings = [{ state: incoming, version: '1', writtenAt: 1 }]
+  for (const event of [
+    { type: 'upgrade', incoming },
+    { type: 'merge', siblings }
+  ] as const)
+    assert.deepEqual(succeeded(await run(code, event, incoming)).state, { '#score': 6 }, event.type)
+})
+
 test('a sibling that lacks a private field erases it only if onMerge picks that sibling', async (t) => {
   const states = [{ n: 1, '#token': 'a' }, { n: 2 }]
   const siblings = states.map((state, at) => ({ state, version: `${at}`, writtenAt: at }))
@@ -225,6 +243,14 @@ test('an argument with a property that its type lacks is refused, by that name',
     ["Named & ({ kind: 'a' } | { kind: 'b'; extra: number })", { name: 'a', kind: 'a' }],
     ['{ at: { x: number } } & { at: { y: number } }', { at: { x: 1, y: 2 } }],
     ['{ at: Named | null } & { at: { y: number } | null }', { at: { name: 'a', y: 2 } }],
+    ['Named | { id: number } | null', { name: 'a', id: 1 }],
+    ["{ kind: 'a' } | { kind: 'b'; extra: number }", { kind: 'a' }],
+    ['Named | { extra: string }', { name: 'a' }],
+    [
+      '{ all: Named[] } & { all: ReadonlyArray<{ y: number }> }',
+      { all: [{ name: 'a', y: 2 }] },
+      { all: [{ name: 'a', y: 2, extra: 1 }] }
+    ],
     ['Partial<Aged>', { age: 1 }],
     ["Partial<Omit<Aged & { extra: number }, 'extra'>>", { age: 1 }],
     ["Pick<Unknown, 'name'>", { name: 'a' }],

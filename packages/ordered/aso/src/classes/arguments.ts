@@ -12,7 +12,8 @@ import type {
   Function as FunctionNode,
   Node,
   TSEnumDeclaration,
-  TSTypeReference
+  TSTypeReference,
+  TSUnionType
 } from '@babel/types'
 import type { Module } from '../bundle/module.ts'
 import { isTypeScript } from '../files.ts'
@@ -148,7 +149,7 @@ export class ArgumentChecks {
           ? test(type.typeAnnotation)
           : this.#key(type, value, scope)
       case 'TSUnionType':
-        return type.types.map(test).includes(ANY) ? ANY : `(${type.types.map(test).join(' || ')})`
+        return this.#union(type, value, scope)
       case 'TSIntersectionType':
         return this.#intersection(
           type.types.map((node) => ({ node, scope })),
@@ -203,10 +204,36 @@ export class ArgumentChecks {
     return all([isArray, `${value}.length <= ${elements.length}`, ...tests])
   }
 
+  /** The object types in a union are tested together, because a value may have several of them. */
+  #union(type: TSUnionType, value: string, scope: Scope): string {
+    const typesOf = (node: Node) => this.#objectTypes.of(node, scope)
+    const closed = type.types.filter((node) =>
+      typesOf(node).every(({ properties, isOpen }) => !isOpen && properties.size > 0)
+    )
+    const together = closed.length > 1 ? closed : []
+    const tests = type.types
+      .filter((node) => !together.includes(node))
+      .map((node) => this.#test(node, value, scope))
+    if (tests.includes(ANY)) return ANY
+    if (together.length > 0)
+      tests.push(
+        this.#call([{ node: type, scope }], value, () => this.#anyOf(together.flatMap(typesOf)))
+      )
+    return `(${tests.join(' || ')})`
+  }
+
   /** The test of a value that has all of these types. */
   #intersection(types: readonly Scoped[], value: string): string {
     const [only] = types
     if (types.length <= 1) return only ? this.#test(only.node, value, only.scope) : ANY
+    // In `Named[] & Aged[]` each item has the properties of both.
+    const items = types.flatMap((one) => this.#itemOf(one) ?? [])
+    if (items.length === types.length)
+      return this.#call(
+        types,
+        value,
+        () => `Array.isArray(v) && v.every((v) => ${this.#intersection(items, 'v')})`
+      )
     // In `string & { brand: 'id' }` the object exists only for the compiler.
     const others = types.filter(({ node, scope }) =>
       this.#names.alternatives(node, scope).some(isNoRecord)
@@ -221,6 +248,20 @@ export class ArgumentChecks {
     return `(${this.#object(records.flat(), value)} || ${separately})`
   }
 
+  /** The type of the items, if this is the type of an array. */
+  #itemOf(type: Scoped): Scoped | undefined {
+    const [only, ...others] = this.#names.alternatives(type.node, type.scope)
+    if (only === undefined || others.length > 0) return undefined
+    const { node, scope } = only
+    if (node.type === 'TSArrayType') return { node: node.elementType, scope }
+    if (node.type === 'TSTypeOperator' && node.operator === 'readonly')
+      return this.#itemOf({ node: node.typeAnnotation, scope })
+    if (node.type !== 'TSTypeReference') return undefined
+    const item = node.typeArguments?.params[0]
+    const isArray = /^(?:Readonly)?Array$/.test(scope.module.textOf(node.typeName))
+    return isArray && item ? { node: item, scope } : undefined
+  }
+
   /** The test of an object that has all of these types, and no property that they lack. */
   #object(types: readonly Scoped[], value: string): string {
     const alternatives = this.#objectTypes.ofAll(types)
@@ -228,13 +269,30 @@ export class ArgumentChecks {
     const isUnknown = ({ properties, values, isOpen }: ObjectType) =>
       isOpen && properties.size + values.length === 0
     if (alternatives.some(isUnknown)) return ANY
-    return this.#call(types, value, () =>
-      alternatives.map((one) => `(${this.#properties(one)})`).join(' || ')
-    )
+    return this.#call(types, value, () => this.#anyOf(alternatives))
   }
 
-  /** The test of `v` against one object type. */
-  #properties({ properties, values, isOpen }: ObjectType): string {
+  /**
+   * The test of `v` against the alternatives of an object type. It may have the properties of all
+   * those that it fits, as `{ id, email }` has for `{ id } | { email }`.
+   */
+  #anyOf(alternatives: readonly ObjectType[]): string {
+    const [only] = alternatives
+    if (only !== undefined && alternatives.length === 1) return this.#properties(only)
+    const tests = alternatives.map((one) =>
+      this.#properties(one, (names) => `known = known.concat(${names})`)
+    )
+    return `((known) => ${tests.join(' || ')})([])`
+  }
+
+  /**
+   * The test of `v` against one object type.
+   * @param allowed turns the list of its properties into the list of those that `v` may have
+   */
+  #properties(
+    { properties, values, isOpen }: ObjectType,
+    allowed = (names: string) => names
+  ): string {
     // Tests that cannot recurse come first. In a recursive union, each alternative would otherwise
     // walk the whole value before it looks at its tag, which takes exponential time.
     const mayRecurse = ({ types }: Property): number =>
@@ -248,7 +306,8 @@ export class ArgumentChecks {
       return isOptional && test !== ANY ? `(${value} === undefined || ${test})` : test
     })
     const ofValues = values.map(({ node, scope }) => this.#every('Object.values(v)', node, scope))
-    const closed = isOpen ? ANY : `lacksOthers(v, ${JSON.stringify([...properties.keys()])})`
+    const names = allowed(JSON.stringify([...properties.keys()]))
+    const closed = isOpen ? ANY : `lacksOthers(v, ${names})`
     return all(['isRecord(v)', ...tests, ...ofValues, closed])
   }
 

@@ -91,6 +91,28 @@ export const linkPrivateFields = (state) => {
 }
 
 /**
+ * Lets `copy.#role` reach the field in a copy of a stored state, such as `{ ...previous }`, which
+ * has only the stored name. Returns a function that undoes this.
+ */
+const linkCopies = () => {
+  for (const [name, key] of privateFieldKeys)
+    Reflect.defineProperty(Object.prototype, key, {
+      /** @this {State} */
+      get() {
+        return this[name]
+      },
+      /** @this {State} @param {unknown} value */
+      set(value) {
+        this[name] = value
+      },
+      configurable: true
+    })
+  return () => {
+    for (const key of privateFieldKeys.values()) Reflect.deleteProperty(Object.prototype, key)
+  }
+}
+
+/**
  * Marks a sibling's state that lacks a private field, and its copies. The field stays absent if
  * onMerge picks that sibling. An `undefined` in its place would erase it in `{ ...a, ...b }`.
  */
@@ -140,8 +162,10 @@ export const veilPrivateFields = (state, showsFormer) => {
   // Defining a field above has created it, as undefined, if the state lacked it. Such a field is
   // removed again unless the hook has set it.
   const absent = names.filter((name) => !stored.includes(name))
+  const unlinkCopies = linkCopies()
   veiledState = state
   return (result) => {
+    unlinkCopies()
     veiledState = undefined
     for (const name of names.filter((name) => Object.hasOwn(state, name)))
       if (state[name] === undefined && absent.includes(name)) Reflect.deleteProperty(state, name)
