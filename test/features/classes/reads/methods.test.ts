@@ -170,6 +170,9 @@ test('a class does not compile if a condition is a promise', async () => {
     "const org = orgOf('a'); while (user && org.isMember(user)) break",
     'const value = isMember(user); return value ? 1 : 0',
     'return this.#mayEnter(user) || 0',
+    'if ((user && isMember(user)) || user === 1) return',
+    'const may = (user && isMember(user)) || false; if (!may) return',
+    'return await user.friends.find(async (id) => await isMember(id))',
     "if (!comet.queries('org').has(user)) return",
     "return ['a'].filter((id) => orgOf(id).isMember(user))",
     "return ['a'].some(async (id) => await isMember(id))"
@@ -177,6 +180,11 @@ test('a class does not compile if a condition is a promise', async () => {
   const careful = [
     "if (!(await orgOf('a').isMember(user))) return",
     'return user && isMember(user)',
+    'return (user && isMember(user)) || 0',
+    'if (await ((user && isMember(user)) || 0)) return',
+    'let one = isMember(user); [one] = await Promise.all([one]); if (!one) return',
+    'const list = { find: (test) => test(user) }; return list.find(async (id) => isMember(id))',
+    'class List { some(test) { return test(user) } }; return new List().some(async (id) => id)',
     'let asked; if (user) asked = isMember(user); if (!asked) return',
     'let last = isMember(user); last = await last; if (!last) return',
     'const ask = () => { if (!user) return; return isMember(user) }; const asked = ask(); if (asked) await asked',
@@ -212,6 +220,8 @@ test('an async method or function of the author is a promise too', async () => {
       source
     )
   await classCode(`const other = { ok() { return true }, run() { return this.ok() ? 1 : 0 } }
+    export default class { async ok() { return other.run() } }`)
+  await classCode(`const other = { ok: () => true, run() { return this.ok() ? 1 : 0 } }
     export default class { async ok() { return other.run() } }`)
 })
 

@@ -63,7 +63,7 @@ export class Scopes {
       this.#places.set(node, { parent, around })
       this.depth = Math.max(this.depth, around?.length ?? 0)
       this.#read(node, parent)
-      if (node.type === 'AssignmentExpression') assigned.push(node.left)
+      if (node.type === 'AssignmentExpression') assigned.push(...targetsIn(node.left))
     })
     this.#assigned = Map.groupBy(assigned, nameOf)
   }
@@ -164,18 +164,21 @@ export function declaredIn(program: Node): Set<string> {
 
 /** The variables in a parameter, or in the target of a declaration or an assignment. */
 export function namesIn(node: Node | null | undefined): string[] {
+  return targetsIn(node).flatMap((one) => (one.type === 'Identifier' ? one.name : []))
+}
+
+/** The variables and members that a pattern assigns to. Anything else is its own target. */
+function targetsIn(node: Node | null | undefined): Node[] {
   switch (node?.type) {
-    case 'Identifier':
-      return [node.name]
     case 'ArrayPattern':
-      return node.elements.flatMap(namesIn)
+      return node.elements.flatMap(targetsIn)
     case 'ObjectPattern':
-      return node.properties.flatMap((one) => namesIn('value' in one ? one.value : one))
+      return node.properties.flatMap((one) => targetsIn('value' in one ? one.value : one))
     case 'AssignmentPattern':
-      return namesIn(node.left)
+      return targetsIn(node.left)
     case 'RestElement':
-      return namesIn(node.argument)
+      return targetsIn(node.argument)
     default:
-      return []
+      return node ? [node] : []
   }
 }
