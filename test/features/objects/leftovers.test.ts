@@ -57,3 +57,25 @@ test('nor an instance of a class', async (t) => {
   await deploy(`${renamed} ping() {}`)
   assert.equal(await note.show(), 'new')
 })
+
+test('a field that another method assigns to is no leftover, even if it is not declared', async (t) => {
+  await using network = await createTestNetwork()
+  const node = network.nodes[0] as TestNode
+  // If only onUpgrade assigns to the field, the deploy fails, and the first version stays.
+  for (const [target, expected] of Object.entries({ name: ['new', 2], title: ['', 1] })) {
+    const deploy = async (field: string, version: number) => {
+      const source = `export default class {
+        title = ''
+        onUpgrade() { this.name ??= ''; this.title = this.name }
+        set(text) { this.${field} = text }
+        show() { return [this.title, ${version}] }
+      }`
+      await node.classes.deploy(target, { code: await bundled(t, { 'note.js': source }) })
+    }
+    const note = node.object<{ set(text: string): void; show(): unknown }>(target, 'a')
+    await deploy('name', 1)
+    await note.set('new')
+    await deploy(target, 2)
+    assert.deepEqual(await note.show(), expected)
+  }
+})

@@ -129,7 +129,7 @@ export function nextUpgradeRun(
   const isRepeated = formerFields?.hasOnUpgrade && fields.hasOnUpgrade
   const checked = isRepeated
     ? unlessReverting(renamed, upgrade, {
-        declared: plan.fields,
+        declared: [...plan.fields, ...(fields.assigned ?? [])],
         source: fields.upgradeSource ?? ''
       })
     : upgrade

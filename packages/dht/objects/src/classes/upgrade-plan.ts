@@ -42,6 +42,8 @@ export interface ClassFields {
   readonly hasOnUpgrade?: boolean
   /** The beginning of that onUpgrade's text (../events/leftovers.ts). */
   readonly upgradeSource?: string
+  /** The fields that other methods assign to. They are in use even if they are not declared. */
+  readonly assigned?: readonly string[]
   /** Why the trial yielded no initial values, if it failed. */
   readonly failure?: string
 }
@@ -85,6 +87,7 @@ export function classFieldsOf(reply: EncodedValue | undefined): ClassFields | un
     setters,
     hasOnUpgrade: hasOnUpgrade === true,
     ...(typeof upgradeSource === 'string' && { upgradeSource }),
+    ...(given.assigned && isNames(given.assigned) && { assigned: given.assigned }),
     ...(typeof failure === 'string' ? { failure } : {})
   }
 }

@@ -69,7 +69,27 @@ export function declaredFields(chain: readonly Declared[]) {
   const privates = membersIn(chain).flatMap(({ member }) =>
     member.type === 'ClassPrivateProperty' && !member.static ? `#${member.key.id.name}` : []
   )
-  return { optional: optionalFields(chain), initialised: [...new Set(initialised)], privates }
+  const assigned = [...assignedFields(chain).difference(new Set([...initialised, ...privates]))]
+  return {
+    optional: optionalFields(chain),
+    initialised: [...new Set(initialised)],
+    privates,
+    ...(assigned.length > 0 && { assigned })
+  }
+}
+
+/** The fields to which a method other than onUpgrade gives a value. */
+function assignedFields(chain: readonly Declared[]): Set<string> {
+  const nodes = membersIn(chain).flatMap(({ member }) =>
+    'key' in member && !member.static && keyOf(member) !== 'onUpgrade' ? descendantsOf(member) : []
+  )
+  return new Set(
+    nodes.flatMap((node) =>
+      node.type === 'AssignmentExpression' && !isUndefined(node.right)
+        ? (fieldOf(node.left) ?? [])
+        : []
+    )
+  )
 }
 
 /** The initialisers of the fields, and the assignments that a constructor always runs. */

@@ -36,6 +36,8 @@ export interface DeclaredFields {
   initialised?: string[]
   /** The `#private` ones. */
   privates?: string[]
+  /** These have no initial value, and get one from a method other than onUpgrade. */
+  assigned?: string[]
   /**
    * Whether onUpgrade relies on `this` and `previous` sharing their objects
    * (../classes/previous.ts).

@@ -88,7 +88,7 @@ const classMember = (Class, name) => {
  * @param {DeclaredFields} declared
  * @param {State} state
  */
-const answerTrial = (Class, { optional, initialised }, state) => {
+const answerTrial = (Class, { optional, initialised, assigned }, state) => {
   /** @type {State} */
   let fields = {}
   let failure
@@ -128,6 +128,7 @@ const answerTrial = (Class, { optional, initialised }, state) => {
     setters,
     hasOnUpgrade,
     upgradeSource,
+    assigned: upgradeSource && assigned,
     failure
   })
 }
