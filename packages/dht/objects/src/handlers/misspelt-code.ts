@@ -129,6 +129,8 @@ function keysOfArgument(text: string, position: number): string[] {
   let argument = 0
   let isInLiteral = false
   for (const [at, token] of tokens.entries()) {
+    // The tokens end a template at the start of one that is nested in it, so the rest is misread.
+    if (token.startsWith('`') && token.split('{').length > token.split('}').length) break
     const following = tokens[at + 1] ?? ''
     const beginsItem = at === 0 || tokens[at - 1] === ',' || tokens[at - 1] === '{'
     if (depth === 0 && argument === position && token === '{' && beginsItem) isInLiteral = true

@@ -22,6 +22,7 @@ test('an unknown option in a literal is found, with the nearest name', () => {
     ["comet.setTimer('a', { after: f(1, { x: 2 }), evry: '1m' })", 'every'],
     [`f('${'a'.repeat(600)}');comet2.setTimer('a,b',{aftr})`, 'after'],
     ["comet.setTimer('a', {\n  // soon, or: never\n  'afer': 1\n})", 'after'],
+    [`comet.setTimer(\`a\${id}\`, { afer: 1 })`, 'after'],
     ['comet.lookup(key, { unreachible: true })', 'unreachable'],
     ["this.room.broadcast('a', { text }, { exept: one })", 'except'],
     ["this.replication = { ...this.replication, lifeTime: '1m' }", 'lifetime']
@@ -40,6 +41,8 @@ test('other literals, comments and strings are no options', () => {
     "comet.setTimer('a', timeOf({ x: 1 }))",
     "comet.setTimer('a', { soon: { after: 1 }, late: { after: 2 } }[when])",
     "this.room.broadcast('a', { text })",
+    `this.room.broadcast(\`a\${names.join(\`,\`)}\`, { text })`,
+    `this.room.broadcast(\`a\${all ? \`,\` : ''}\`, { text })`,
     'this.replication = { lifetime: { at } }, f({ x: 1 })',
     "// comet.setTimer('a', { x: 1 })",
     "/* was:\n comet.setTimer('a', { x: 1 }) */",
