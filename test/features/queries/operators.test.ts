@@ -28,6 +28,9 @@ export default class Ticket {
     let replaced = {}
     if (false) replaced = { gt: 'a' }
     ranges.push(replaced, false ? { gt: 'a' } : {}, Object.assign({}, false && { gt: 'a' }), { [false ? 'lt' : 'gt']: 'a' })
+    const options = { where: { code: {} } }
+    if (false) options.where.code.gt = 'a'
+    ranges.push(options.where.code)
     return Promise.all(ranges.map((range) => Ticket.equal(range)))
   }
 }`
@@ -44,7 +47,7 @@ test('operators', async (t) => {
   await t.test('count where the source spells them', async () => {
     // How many of the codes a, b and c each range in `spelled` selects. One without bounds has
     // all 3.
-    assert.deepEqual(await tickets.spelled!(), [2, 1, 1, 3, 1, 3, 1, 3, 1, 1, 2, 3, 3, 3, 2])
+    assert.deepEqual(await tickets.spelled!(), [2, 1, 1, 3, 1, 3, 1, 3, 1, 1, 2, 3, 3, 3, 2, 3])
     assert.deepEqual([await tickets.equal!('a'), await tickets.other!('a')], [1, 2])
     assert.equal(await tickets.filtered!({ code: 'a' }), 1)
   })

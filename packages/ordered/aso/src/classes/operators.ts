@@ -13,6 +13,7 @@
 //
 //   { ...(from && { gte: from }) }
 //   const bounds = {}; if (from) bounds.gte = from
+//   const where = { price: {} }; if (from) where.price.gte = from
 //   let bounds = {}; if (from) bounds = { gte: from }
 //   from ? { gte: from } : {}
 import type { Node, ObjectExpression } from '@babel/types'
@@ -104,6 +105,8 @@ function markFile(nodes: readonly Node[], text: () => MagicString, module: Modul
     // Such an assignment may never run, so the literal that initialises its variable gets `range`.
     if (node.type !== 'VariableDeclarator' || node.id.type !== 'Identifier' || !node.init) continue
     if (assignedTo.has(node.id.name)) markAsRange(node.init)
+    for (const [path, literal] of emptyLiteralsIn(node.init, node.id.name))
+      if (assignedTo.has(path)) markAsRange(literal)
   }
   if (hasCalls && isModule) text().append(`\nimport * as ${NAMESPACE} from '${GUEST}'`)
 }
@@ -125,6 +128,17 @@ function assignedRange(node: Node): Node[] {
 function isEmptyLiteral(node: Node): boolean {
   const value = withoutTypes(node)
   return value.type === 'ObjectExpression' && value.properties.length === 0
+}
+
+/** The empty literals inside a literal, each with its path, such as `where.price`. */
+function emptyLiteralsIn(node: Node, path: string): [path: string, literal: Node][] {
+  const value = withoutTypes(node)
+  if (value.type !== 'ObjectExpression') return []
+  return value.properties.flatMap((one) => {
+    if (one.type !== 'ObjectProperty') return []
+    const inner = `${path}.${keyOf(one)}`
+    return isEmptyLiteral(one.value) ? [[inner, one.value]] : emptyLiteralsIn(one.value, inner)
+  })
 }
 
 /** Whether the node is or contains a literal with operators. */
