@@ -18,6 +18,12 @@ const READERS = 16
 /** The prefix of a path in the ordered key space. Other paths are relative to /v1/objects/. */
 export const ORDERED = '../ordered/'
 
+/** The prefix of the path of a method. */
+export const CLASSES = '../classes/'
+
+/** A quorum with a copy at every node, so that each side of a partition has the object. */
+export const EVERYWHERE = { n: 5, r: 2, w: 2 }
+
 export interface Asked {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
   /** The key, perhaps with a query. */
@@ -79,12 +85,12 @@ export class Clients {
   readonly remarks = new Map<string, number>()
   /** Lost writes, with what the nodes show instead. */
   readonly losses = new Map<string, readonly string[]>()
-  readonly #urls: readonly string[]
+  readonly urls: readonly string[]
   readonly #promised: Promised[] = []
   #next = 0
 
   constructor(urls: readonly string[]) {
-    this.#urls = urls
+    this.urls = urls
   }
 
   /** Starts a new step, which gets its own row in the table. */
@@ -117,13 +123,16 @@ export class Clients {
     return this.tallies.at(-1) as Tally
   }
 
-  /** Tries the nodes in order until one answers. Undefined if none does. */
-  async ask(asked: Asked): Promise<Answer | undefined> {
+  /**
+   * Tries the nodes in order until one answers. Undefined if none does.
+   * @param url the only node to try
+   */
+  async ask(asked: Asked, url?: string): Promise<Answer | undefined> {
     const tally = this.#tally
     const begun = steadyMs()
     tally.requests++
     for (let times = 1; ; times++) {
-      const answer = await this.once(asked)
+      const answer = await this.once(asked, url)
       const took = steadyMs() - begun
       tally.longestMs = Math.max(tally.longestMs, took)
       if (typeof answer !== 'string') return answer
@@ -142,7 +151,7 @@ export class Clients {
    */
   async once(
     asked: Asked,
-    url = this.#urls[this.#next++ % this.#urls.length]
+    url = this.urls[this.#next++ % this.urls.length]
   ): Promise<Answer | string> {
     const { method, path, body, context, fine = [] } = asked
     try {
@@ -180,7 +189,7 @@ export class Clients {
     const keys = [...Map.groupBy(this.#promised, ({ key }) => key)]
     const end = steadyMs() + REST_MS
     const places = keys.flatMap(([key, promised]) =>
-      this.#urls.map((url) => ({ key, promised, url }))
+      this.urls.map((url) => ({ key, promised, url }))
     )
     const left = places[Symbol.iterator]()
     await Promise.all(
@@ -205,8 +214,11 @@ export class Clients {
     end: number
   ): Promise<{ missing: readonly Promised[]; seen: string }> {
     const retryUntil = steadyMs() + RETRY_MS
+    const read: Asked = key.startsWith(CLASSES)
+      ? { method: 'POST', path: key, body: [] }
+      : { method: 'GET', path: key, fine: [404] }
     for (;;) {
-      const answer = await this.once({ method: 'GET', path: key, fine: [404] }, url)
+      const answer = await this.once(read, url)
       const shown = typeof answer === 'string' ? undefined : shownIn(answer)
       const values = shown?.map(({ value }) => value) ?? []
       const versions = shown?.map(({ version }) => String(version)) ?? []

@@ -5,6 +5,9 @@ import type { Pace } from './pace.ts'
 
 type Worker = (clients: Clients, name: string, pace: Pace) => Promise<void>
 
+/** The name of a lock that a partition holds exclusively. */
+export const WHOLE_NETWORK = 'whole network'
+
 /** Pads code, so that nodes store and send it by its hash. */
 const padded = (code: string): string => `${code} //`.padEnd(2 * SHARED_CODE_CHARACTERS, '.')
 
@@ -27,7 +30,7 @@ const values: Worker = async (clients, name, pace) => {
   }
 }
 
-const COUNTER = `export default {
+export const COUNTER = `export default {
   counts: {},
   onGet({ payload }) {
     if (payload) this.counts[payload.name] = Math.max(this.counts[payload.name] ?? 0, payload.count)
@@ -117,16 +120,19 @@ const planners: Worker = async (clients, name, pace) => {
     const promise = (what: string, holds: (planner: Planner) => boolean): void =>
       clients.promise(key, what, (seen) => (seen as readonly Planner[]).some(holds))
     const body = { code: padded(plannerCode(step)) }
-    // Upgraded nodes refuse this unless it comes through the object's creator, which the retries
-    // reach.
-    const deployed = await clients.ask({ method: 'POST', path: `${key}/code`, body })
-    if (deployed !== undefined) promise(`edition ${step}`, ({ edition }) => edition >= step)
-    const planned = await clients.ask({ method: 'GET', path: `${key}?payload=${step}` })
-    if (planned !== undefined)
-      promise(
-        `step ${step} and its tick`,
-        ({ steps, ticks }) => steps.includes(step) && ticks.includes(`step-${step}`)
-      )
+    // A side of a partition that lacks the object would create a rival, whose steps do not count.
+    await navigator.locks.request(WHOLE_NETWORK, { mode: 'shared' }, async () => {
+      // Upgraded nodes refuse this unless it comes through the object's creator, which the retries
+      // reach.
+      const deployed = await clients.ask({ method: 'POST', path: `${key}/code`, body })
+      if (deployed !== undefined) promise(`edition ${step}`, ({ edition }) => edition >= step)
+      const planned = await clients.ask({ method: 'GET', path: `${key}?payload=${step}` })
+      if (planned !== undefined)
+        promise(
+          `step ${step} and its tick`,
+          ({ steps, ticks }) => steps.includes(step) && ticks.includes(`step-${step}`)
+        )
+    })
     await pace.pause(500)
   }
 }

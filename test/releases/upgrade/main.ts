@@ -1,13 +1,14 @@
 // A rolling upgrade from the previous release. Its five nodes are replaced with current ones, one
-// at a time and under load. Every second node is killed, and the others are stopped. No
-// acknowledged write may be lost. At the end, the previous release opens the same folders again,
-// and must have everything too.
+// at a time and under load. Every second node is killed, and the others are stopped. Twice
+// on the way, the network splits. No acknowledged write may be lost. At the end, the previous
+// release opens the same folders again, and must have everything too.
 //
 //   node test/releases/upgrade/main.ts [--placement xor|ring]
 import { once } from 'node:events'
 import { parseArgs } from 'node:util'
 import { steadyMs } from '@halley/clock'
 import { Processes } from '../../faults/force/processes.ts'
+import { Proxies } from '../../faults/force/proxies.ts'
 import { LAUNCHER } from '../../support/program.ts'
 import { LIMIT_MS, until } from '../../support/wait.ts'
 import { checkOut, importFrom, launcherIn, PREVIOUS_RELEASE, ROOT } from './checkout.ts'
@@ -16,16 +17,34 @@ import { Clients, type Tally } from './clients.ts'
 import { Ledger } from './ledger.ts'
 import { Libraries } from './libraries.ts'
 import { load } from './load.ts'
-import { Network } from './network.ts'
+import { Network, type Sides } from './network.ts'
 import { Pace } from './pace.ts'
+import { partition } from './partition.ts'
 import { Runs } from './runs.ts'
+import { Tallies } from './tallies.ts'
 
 /** How many writes must be acknowledged after each replacement, however slow the machine is. */
 const WRITES = 50
 
+/**
+ * The partition that follows the replacement of a node: first current nodes against previous ones,
+ * and then both releases on each side.
+ */
+const PARTITIONS: Readonly<Record<string, Sides>> = {
+  n2: [
+    ['n1', 'n2'],
+    ['n3', 'n4', 'n5']
+  ],
+  n3: [
+    ['n1', 'n4'],
+    ['n2', 'n3', 'n5']
+  ]
+}
+
 /** Returns whether nothing was lost. */
 async function upgrade(
   processes: Processes,
+  proxies: Proxies,
   placement: string,
   signal: AbortSignal
 ): Promise<boolean> {
@@ -39,11 +58,12 @@ async function upgrade(
     'test/support/class-code.ts'
   )
 
-  const network = await Network.start(processes, placement, launcherIn(checkout))
+  const network = await Network.start(processes, proxies, placement, launcherIn(checkout))
   const clients = new Clients(network.urls)
   const classes = new Classes(network)
   const ledger = new Ledger(network)
   const runs = new Runs(network)
+  const tallies = new Tallies(clients)
   await classes.deploy(0, classCode)
   await ledger.deploy(classCode)
   await runs.deploy(classCode)
@@ -67,9 +87,16 @@ async function upgrade(
     await previous.use()
     await current.use()
   }
+  const checkAll = async () => {
+    tallies.expectBeats()
+    await clients.check()
+    await previous.checkEntries()
+    await current.checkEntries()
+  }
 
   begin('no node is current')
-  const working = load(clients, ['a', 'b'], pace)
+  await tallies.create(network, classCode)
+  const working = Promise.all([load(clients, ['a', 'b'], pace), tallies.work(pace)])
   const booking = ledger.work(pace).catch((error) => network.faults.push(`${error}`))
   const running = runs.work(pace).catch((error) => network.faults.push(`${error}`))
   await progress()
@@ -84,6 +111,15 @@ async function upgrade(
     await network.replace(name, LAUNCHER, how)
     await progress()
     await classes.deploy(at)
+    const sides = PARTITIONS[name]
+    if (sides !== undefined) {
+      begin(`${sides[0].join(' and ')} are cut off`)
+      await partition(network, clients, pace, sides, [
+        (url) => tallies.addToAll(url),
+        (url) => previous.addEntry(url),
+        (url) => current.addEntry(url)
+      ])
+    }
     await network.expectAllUnderstood()
   }
   begin('all nodes are current')
@@ -92,12 +128,12 @@ async function upgrade(
   pace.end()
   await Promise.all([working, booking, running])
   begin('all is read at every node')
-  await clients.check()
+  await checkAll()
 
   begin('all nodes go back, and all is read again')
   const waiting = await runs.start('declared')
   await network.replaceAll(launcherIn(checkout))
-  await clients.check()
+  await checkAll()
   await ledger.check()
   await classes.check()
   await runs.finish(waiting)
@@ -155,10 +191,12 @@ async function main(signal: AbortSignal): Promise<boolean> {
   const { values } = parseArgs({ options: { placement: { type: 'string', default: 'xor' } } })
   const interrupted = once(signal, 'abort').then(() => Promise.reject(signal.reason))
   const processes = await Processes.create()
+  const proxies = new Proxies('upgrade')
   try {
-    return await Promise.race([upgrade(processes, values.placement, signal), interrupted])
+    return await Promise.race([upgrade(processes, proxies, values.placement, signal), interrupted])
   } finally {
     await processes.close()
+    await proxies.close()
   }
 }
 

@@ -1,18 +1,25 @@
 // Five nodes of one network, each of which may run another version. A node keeps its folder, ports
-// and flags.
+// and flags. All connections pass through proxies, which can cut them.
 import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { Processes, Started } from '../../faults/force/processes.ts'
+import type { Proxies } from '../../faults/force/proxies.ts'
 import { freePorts } from '../../support/program.ts'
 import { eventually, LIMIT_MS, until } from '../../support/wait.ts'
 
 const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5']
 
+const HOST = '127.0.0.1'
+
 const POLL_MS = 500
 
+/** The names of the nodes on each side of a partition. */
+export type Sides = readonly [readonly string[], readonly string[]]
+
 interface Place {
-  readonly listen: string
+  readonly port: number
+  readonly proxyPort: number
   readonly http: string
   up?: Started | undefined
   /** The end of what it wrote to stderr. */
@@ -29,6 +36,7 @@ interface Body {
   readonly instances?: number
   readonly outdated?: number
   readonly peers?: number
+  readonly problems?: readonly { readonly kind: string; readonly nodes: readonly string[] }[]
   readonly beforeStop?: readonly string[]
 }
 
@@ -37,22 +45,31 @@ export class Network {
   /** Things that no node should do: exit with a failure, or log a fault. */
   readonly faults: string[] = []
   readonly #processes: Processes
+  readonly #proxies: Proxies
   readonly placement: string
   readonly #places = new Map<string, Place>()
   #turn = 0
 
-  private constructor(processes: Processes, placement: string) {
+  private constructor(processes: Processes, proxies: Proxies, placement: string) {
+    this.#proxies = proxies
     this.#processes = processes
     this.placement = placement
   }
 
-  static async start(processes: Processes, placement: string, launcher: string): Promise<Network> {
-    const network = new Network(processes, placement)
+  static async start(
+    processes: Processes,
+    proxies: Proxies,
+    placement: string,
+    launcher: string
+  ): Promise<Network> {
+    const network = new Network(processes, proxies, placement)
+    // The proxies admit only processes that they know, and this one has visiting nodes.
+    await proxies.lead('visitors', { pid: process.pid, host: HOST, port: 0 })
     // Outgoing sockets never get these ports, so they stay free while a node is down.
     let port = await freePorts(2 * NAMES.length)
     for (const name of NAMES) {
-      const [listen, http] = [`/ip4/127.0.0.1/tcp/${port++}`, `127.0.0.1:${port++}`]
-      network.#places.set(name, { listen, http, said: '' })
+      const proxyPort = await proxies.open(name)
+      network.#places.set(name, { port: port++, proxyPort, http: `${HOST}:${port++}`, said: '' })
     }
     for (const name of NAMES) await network.#start(name, launcher)
     await network.#healthy(NAMES)
@@ -61,7 +78,11 @@ export class Network {
 
   /** Where clients reach the nodes, whether they are up or not. */
   get urls(): string[] {
-    return [...this.#places.values()].map(({ http }) => `http://${http}`)
+    return NAMES.map((name) => this.urlOf(name))
+  }
+
+  urlOf(name: string): string {
+    return `http://${this.#place(name).http}`
   }
 
   /** Where visiting nodes reach the nodes that are up. */
@@ -103,6 +124,26 @@ export class Network {
     await Promise.all(NAMES.map((name) => this.#stop(name, 'stop')))
     for (const name of NAMES) await this.#start(name, launcher)
     await this.#healthy(NAMES)
+  }
+
+  /** Keeps two sides apart while `work` runs. Returns when they have met again. */
+  async split(sides: Sides, work: () => Promise<unknown>): Promise<void> {
+    await this.#proxies.between(...sides, { cut: true })
+    await this.#proxies.break(...sides)
+    await work()
+    // This shows that no connection has bypassed the proxies.
+    for (const side of sides) await this.#missing(side, NAMES.length - side.length)
+    await this.#proxies.between(...sides, { cut: false })
+    await this.#missing(NAMES, 0)
+  }
+
+  /** Waits until each of the nodes reports that this many others are down. */
+  async #missing(names: readonly string[], count: number): Promise<void> {
+    for (const name of names)
+      await this.poll(NAMES.indexOf(name), 'status', ({ problems = [] }) => {
+        const down = problems.find(({ kind }) => kind === 'node-down')
+        return (down?.nodes.length ?? 0) === count
+      })
   }
 
   async #stop(name: string, how: 'stop' | 'kill'): Promise<void> {
@@ -174,12 +215,13 @@ export class Network {
     const starting = this.#processes.start(
       `${this.placement}-${name}`,
       this.addresses,
-      ['--placement', this.placement],
+      ['--placement', this.placement, '--announce', `/ip4/${HOST}/tcp/${place.proxyPort}`],
       {
-        listen: place.listen,
+        listen: `/ip4/${HOST}/tcp/${place.port}`,
         http: place.http,
         launcher,
-        onError: (text) => this.#said(name, text)
+        onError: (text) => this.#said(name, text),
+        onSpawn: (pid) => this.#proxies.lead(name, { pid, host: HOST, port: place.port })
       }
     )
     place.up = await starting.catch((error: unknown) => {
