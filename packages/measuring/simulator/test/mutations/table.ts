@@ -1041,7 +1041,7 @@ const LEASES: readonly Mutation[] = [
   },
   {
     what: 'does not send the homes what only a leased copy knows',
-    caughtBy: 57,
+    caughtBy: 'leased-and-ahead.txt',
     file: 'dht/replication/src/repair/leftovers.ts',
     find: 'this.#isProtected(key) && !leases.isAhead(key)',
     replace: '(this.#isProtected(key) || leases.isAhead(key))'
