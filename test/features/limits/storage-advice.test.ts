@@ -13,7 +13,8 @@ async function start(t: TestContext, limit: string) {
     w: 1,
     workers: 1,
     log() {},
-    tuning: { [limit]: 300_000 }
+    // At a full node, a class's source has to fit into its group's share, a sixteenth of this.
+    tuning: { [limit]: 1_000_000 }
   })
   t.after(() => node.stop())
   return node
