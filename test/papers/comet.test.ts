@@ -348,7 +348,8 @@ describe('Comet, ASO Extension API, onTimer: the object acts by itself, at a fix
     for (const name of 'ABCD') cluster.kill(name)
     cluster.rest(10 * HOUR)
     for (const name of 'ABCD') cluster.restart(name)
-    cluster.rest(1_000)
+    // The first home has started alone, and retries. The second does not run the tick as well.
+    cluster.rest(15_000)
     assert.deepEqual(values(cluster.get('C', 'k')), [1], 'once for all that was missed')
   })
 })
