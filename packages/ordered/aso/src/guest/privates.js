@@ -148,8 +148,8 @@ export const settlePrivateFields = (instance) => {
  * Returns a function to call with the hook's result. It makes the fields enumerable again. If the
  * hook has returned another object than `this`, it adds the private fields that this object lacks.
  * @param {State} state
- * @param {boolean} showsFormer whether the fields that the class no longer declares stay ordinary
- *   properties, which the hook can drop like any others
+ * @param {boolean} showsFormer whether stored private fields that the class does not declare stay
+ *   ordinary properties, which the hook can drop like any others
  * @returns {(result: unknown) => unknown}
  */
 export const veilPrivateFields = (state, showsFormer) => {
