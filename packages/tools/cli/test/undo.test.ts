@@ -326,6 +326,7 @@ test('the undo of an import takes back exactly the keys that the import has writ
       }
       const lines = twoBatches(first, { key: first, value: 'new' }, ...later)
       assert.equal(await importFrom(source, lines), 1)
+      assert.equal(await importFrom(source, lines, '--after', first), 1)
       proxy.handle = (_path, _response, pass) => pass()
       assert.equal(await importFrom(source, lines, '--after', first), 0)
       assert.deepEqual(await valuesOf(first, second), ['new', 'new'])
@@ -333,6 +334,15 @@ test('the undo of an import takes back exactly the keys that the import has writ
       await undo()
       assert.deepEqual(await valuesOf(first, second, stale), ['old', 'old', 'fresh'])
     })
+
+  await t.test('but none of an earlier import that --after does not resume', async () => {
+    const lines = ['head', 'tail'].map((key) => ({ key, value: 'new' }))
+    await importLines(lines)
+    for (const key of ['head', 'tail']) await node.set(key, 'later')
+    await importLines(lines, '--after', 'head')
+    await undo()
+    assert.deepEqual(await valuesOf('head', 'tail'), ['later', 'later'])
+  })
 
   await t.test('also those that were in flight when it was interrupted', async () => {
     proxy.handle = (path, _response, pass) => {

@@ -94,6 +94,8 @@ export interface About {
   readonly objects: number
   /** Whether the save has all objects, because its keys came from a pipe. */
   readonly isOfPipe?: true
+  /** The `--after` that resumes a failed import or restore, and so continues this save. */
+  readonly stoppedAfter?: unknown
   readonly isUndone?: true
 }
 

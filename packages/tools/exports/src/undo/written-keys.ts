@@ -5,7 +5,7 @@
 // works after a crash too. Those that had expired, or that it has not reached, are struck off at
 // the end. A resumed command continues the save of its first run. With --if-absent, each run has a
 // save that begins without keys, and each key is added once it is stored.
-import { Retries, type Terminal } from '@halley/cli-kit'
+import { CliError, Retries, type Terminal } from '@halley/cli-kit'
 import type { StoreOptions } from '../import/store-objects.ts'
 import { isReserved, type Line, markedKeyOf } from './classes.ts'
 import { type Save, type SaveOptions, type Scope, saveFirst, savesOf } from './saves.ts'
@@ -36,7 +36,7 @@ export class WrittenKeys {
     if (after === undefined || ifAbsent || save === false) return this.save()
     const saves = await savesOf(this.#options, new Retries(this.#options, this.#terminal))
     const latest = saves.find(({ about }) => about.action === this.#action)
-    if (latest === undefined || latest.about.isUndone) return this.save()
+    if (latest?.about.stoppedAfter !== after || latest.about.isUndone) return this.save()
     const listed = await latest.listedKeys()
     // An undo would delete an object that the save lacks.
     const hasAll =
@@ -78,14 +78,22 @@ export class WrittenKeys {
     // This run may write the keys that an earlier one has struck off, and then crash.
     for (const save of this.#saves.keys()) await save.note('skipped', [])
     const written = new Set<string>()
+    let stoppedAfter: unknown
     try {
       await store((object, outcome) => {
         if (outcome !== 'expired') written.add(markedKeyOf(object))
       })
+    } catch (error) {
+      // A run that has got no further names no key.
+      const named = error instanceof CliError ? error.details.after : undefined
+      stoppedAfter = named ?? this.#options.after
+      throw error
     } finally {
       const skipped = this.#listed.difference(written)
-      for (const [save, before] of this.#saves)
+      for (const [save, before] of this.#saves) {
         await save.note('skipped', [...skipped.difference(before)])
+        await save.describe({ ...save.about, stoppedAfter })
+      }
     }
   }
 }
