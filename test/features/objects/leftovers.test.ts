@@ -30,6 +30,9 @@ for (const kind of ['always-writable', 'ordered'])
       code: 'VALUE_INVALID',
       message: /overwrite title with the old value of name.*delete this\["name"\]/
     })
+    await assert.rejects(stateAfter(object(`${RENAME}; delete this.name`, 'a: 2,')), {
+      code: 'VALUE_INVALID'
+    })
     const copied = await stateAfter(object('this.copy = previous.name', 'a: 2,'))
     assert.deepEqual(copied, { name: 'old', title: 'new', a: 1, copy: 'old' })
     const fromDeclared = await stateAfter(object('this.a = previous.title', 'a: 2,'))
@@ -56,6 +59,22 @@ test('nor an instance of a class', async (t) => {
   await note.set('new')
   await deploy(`${renamed} ping() {}`)
   assert.equal(await note.show(), 'new')
+  await deploy(renamed.replace(RENAME, `${RENAME}; delete this.name`))
+  assert.equal(await note.show(), 'new')
+})
+
+test('a class may rename and delete a field that its former code has declared', async (t) => {
+  await using network = await createTestNetwork()
+  const node = network.nodes[0] as TestNode
+  const deploy = async (members: string) => {
+    const source = `export default class { title = ''; show() { return this.title } ${members} }`
+    await node.classes.deploy('note', { code: await bundled(t, { 'note.js': source }) })
+  }
+  const note = node.object<{ touch(): void; show(): string }>('note', 'a')
+  await deploy(`name = 'old'; n = 0; touch() { this.n++ } onUpgrade({ name }) { comet.log(name) }`)
+  await note.touch()
+  await deploy(`n = 0; onUpgrade(previous) { ${RENAME}; delete this.name }`)
+  assert.equal(await note.show(), 'old')
 })
 
 test('a field that another method assigns to is no leftover, even if it is not declared', async (t) => {

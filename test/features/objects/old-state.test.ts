@@ -25,6 +25,7 @@ test('a conversion does not add its data a second time', async () => {
     code: 'VALUE_INVALID',
     message: /change counts while it reads items again.*delete this\["items"\]/
   })
+  await assert.rejects(stateAfter('counts', counting('delete this.items')), /reads items again/)
   assert.deepEqual(await stateAfter('counts'), converted)
   const repaired = await stateAfter('counts', 'counts: {}, onUpgrade() { delete this.items }')
   assert.deepEqual(repaired, { counts: { a: 2 } })
@@ -47,6 +48,17 @@ test('a conversion may run once, and again if it has deleted its source', async 
   const tidy = counting('delete this.items')
   const state = await stateAfter('tidy', `items: ['a']`, tidy, `${tidy}, b: 1`)
   assert.deepEqual(state, { counts: { a: 1 }, b: 1 })
+})
+
+test('a field that the former code has declared or kept may be converted and deleted', async () => {
+  for (const [at, former] of [
+    'items: [], onUpgrade({ items }) { comet.log(items) }',
+    'onUpgrade({ items }) { comet.log(items) }, items: []',
+    'onUpgrade({ items }) { this.items = items }'
+  ].entries()) {
+    const versions = [`items: ['a'], counts: {}`, former, counting('delete this.items')]
+    assert.deepEqual(await stateAfter(`former${at}`, ...versions), { counts: { a: 1 } }, former)
+  }
 })
 
 test('every upgrade may read a field that other handlers assign', async () => {

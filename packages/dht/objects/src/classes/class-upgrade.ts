@@ -24,7 +24,13 @@ import { stateToUpgrade } from '../old-data/lost-progress.ts'
 import { type EventFacts, invoke, orFailure, propertiesOf, type Step } from '../steps/step.ts'
 import { MIGRATIONS_FIELD } from './migration-progress.ts'
 import { restoreDroppedMigrations } from './migrations.ts'
-import { classFieldsOf, planUpgrade, TRIAL_PAYLOAD, upgradeInput } from './upgrade-plan.ts'
+import {
+  type ClassFields,
+  classFieldsOf,
+  planUpgrade,
+  TRIAL_PAYLOAD,
+  upgradeInput
+} from './upgrade-plan.ts'
 
 export interface Upgraded {
   readonly outcome: Outcome
@@ -128,15 +134,16 @@ export function nextUpgradeRun(
   // An onUpgrade that the former code had too may repeat a rename (../events/leftovers.ts).
   const isRepeated = formerFields?.hasOnUpgrade && fields.hasOnUpgrade
   const checked = isRepeated
-    ? unlessReverting(renamed, upgrade, {
-        declared: [...plan.fields, ...(fields.assigned ?? [])],
-        source: fields.upgradeSource ?? ''
-      })
+    ? unlessReverting(renamed, upgrade, upgradeCodeOf(fields), upgradeCodeOf(formerFields))
     : upgrade
   return ended(
     restoreDroppedMigrations(incoming, checked.ok && removed ? { ...checked, removed } : checked),
     2
   )
+}
+
+function upgradeCodeOf({ valued, empty, assigned = [], upgradeSource = '' }: ClassFields) {
+  return { declared: [...valued, ...empty, ...assigned], source: upgradeSource }
 }
 
 /**

@@ -6,25 +6,32 @@ import { type Content, encodeValue } from '@halley/model'
 import type { Outcome } from '../handlers/invocation.ts'
 import { propertiesOf } from '../steps/step.ts'
 
+interface Code {
+  readonly declared: readonly string[]
+  readonly source: string
+}
+
 /**
  * Checks an upgrade from code that had an onUpgrade too. Returns a failure if it has overwritten a
  * field with the value of a leftover, and otherwise the outcome. A leftover is a field of the state
- * that the new code mentions, but neither declares nor deletes.
+ * that the new code mentions, but does not declare. If the upgrade deletes it, that has to be true
+ * of the former code too.
  */
 export function unlessReverting(
   previous: Pick<Content, 'state'>,
   outcome: Outcome,
-  { declared, source }: { readonly declared: readonly string[]; readonly source: string }
+  code: Code,
+  former: Code = { declared: [], source: '' }
 ): Outcome {
   if (!outcome.ok || outcome.decision === 'refuse') return outcome
   const [before, after] = [fieldsOf(previous), fieldsOf(outcome)]
-  const isDeclared = new Set(declared)
-  const words = new Set(source.match(/#?[\p{ID_Continue}$]+/gu))
+  const [undeclared, undeclaredBefore] = [undeclaredIn(code), undeclaredIn(former)]
   /** The name of each leftover, by its value. */
   const leftovers = new Map<string, string>()
-  for (const [name, value] of before)
-    if (words.has(name) && !isDeclared.has(name) && after.get(name) === value)
-      leftovers.set(value, name)
+  for (const [name, value] of before) {
+    const isLeft = after.has(name) ? after.get(name) === value : undeclaredBefore.has(name)
+    if (isLeft && undeclared.has(name)) leftovers.set(value, name)
+  }
   for (const [name, value] of after) {
     const leftover = leftovers.get(value)
     // A field that had no value before loses nothing.
@@ -34,6 +41,10 @@ export function unlessReverting(
     return { ok: false, failure: { code: 'VALUE_INVALID', message }, usage: outcome.usage }
   }
   return outcome
+}
+
+function undeclaredIn({ declared, source }: Code): Set<string> {
+  return new Set(source.match(/#?[\p{ID_Continue}$]+/gu)).difference(new Set(declared))
 }
 
 /** The encoded value of each field, as text that can be a key. */

@@ -1,7 +1,7 @@
 // Fails the deploy of a single object whose onUpgrade overlooks that `this` begins as the old
 // state, in two cases in which that would corrupt data:
 //
-// - It converts a field without deleting it, and so converts it again at the next deploy.
+// - It converts a field that the former code has converted without deleting it.
 // - It fills a field as if that had its initial value, but the old one is of another kind.
 //
 // The handler is read from the text, so what it does through other functions goes unnoticed.
@@ -11,10 +11,10 @@ import { tokensOf } from '../handlers/misspelt-code.ts'
 import { propertiesOf } from '../steps/step.ts'
 import { areEqual } from './replication-choice.ts'
 
-type Fields = Readonly<Record<string, unknown>>
-
 /** This bounds the work, because the code may be a stranger's. */
 const HANDLER_TEXT_CHARACTERS = 8_192
+
+const UPGRADE = /\bonUpgrade\s*[(:]/
 
 /**
  * The outcome of an upgrade, or a failure in its place.
@@ -53,15 +53,22 @@ export function unlessMisreadingState(
   const changed = Object.keys(before).find(
     (name) => Object.hasOwn(after, name) && !areEqual(before[name], after[name])
   )
-  const readBefore = readFromPrevious(upgradeIn(version.code?.source ?? ''))
-  const keeps = usedFields(source).union(keysOfLiterals(handler.body))
+  const formerSource = version.code?.source ?? ''
+  const readBefore = readFromPrevious(upgradeIn(formerSource))
+  const keeps = keptFields(source)
+  const keptBefore = keptFields(formerSource).union(wordsOutsideUpgrade(formerSource))
+  // If this upgrade deletes the field, only the former code shows whether it was still in use.
+  const isLeftover = (name: string): boolean =>
+    Object.hasOwn(after, name)
+      ? areEqual(before[name], after[name]) && !keeps.has(name)
+      : !keptBefore.has(name)
   const converted = [...readFromPrevious(handler).intersection(readBefore)].find(
-    (name) => !Object.hasOwn(initial, name) && isKept(name, before, after) && !keeps.has(name)
+    (name) => Object.hasOwn(before, name) && !Object.hasOwn(initial, name) && isLeftover(name)
   )
   if (changed === undefined || converted === undefined) return outcome
   return failed(
     outcome,
-    `onUpgrade would change ${changed} while it reads ${converted} again, which the code does not declare. It runs at every deploy, so if it converts ${converted}, remove that conversion, and delete this[${JSON.stringify(converted)}]. To keep ${converted}, give it an initial value`
+    `onUpgrade would change ${changed} while it reads ${converted} again, which the code does not declare. It runs at every deploy, so if it converts ${converted}, remove that conversion, which has run already, and delete this[${JSON.stringify(converted)}]. To keep ${converted}, give it an initial value`
   )
 }
 
@@ -85,8 +92,15 @@ function differInKind(a: unknown, b: unknown): boolean {
   return Object.getPrototypeOf(a) !== Object.getPrototypeOf(b)
 }
 
-function isKept(name: string, before: Fields, after: Fields): boolean {
-  return Object.hasOwn(before, name) && areEqual(before[name], after[name])
+function keptFields(source: string): Set<string> {
+  return usedFields(source).union(keysOfLiterals(upgradeIn(source).body))
+}
+
+function wordsOutsideUpgrade(source: string): Set<string> {
+  const { parameters, body } = upgradeIn(source)
+  const start = source.search(UPGRADE)
+  const rest = tokensOf(source.slice(start)).slice(parameters.length + body.length)
+  return new Set([...tokensOf(source.slice(0, start)), ...rest])
 }
 
 /** The fields that the code takes from `this`. They may come from the put, and be undeclared. */
@@ -103,7 +117,7 @@ interface Handler {
 
 function upgradeIn(source: string): Handler {
   const [parameters, body]: [string[], string[]] = [[], []]
-  const start = source.search(/\bonUpgrade\s*[(:]/)
+  const start = source.search(UPGRADE)
   if (start === -1) return { parameters, body }
   let depth = 0
   let part = parameters
