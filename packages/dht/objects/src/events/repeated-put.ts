@@ -107,5 +107,5 @@ const OF_ANOTHER_CREATOR: Failure = {
 const OTHER_VALUE: Failure = {
   code: 'REFUSED',
   message:
-    'the key holds an object with this code, which was not created with this value, or not by this user, or whose onPut has consumed the value. To give a value to its onUpdate, put it without code and with "update: true". To start afresh, delete the object first'
+    'the key holds an object with this code, which was not created with this value, or not by this user, or has no record of that, or whose onPut has consumed the value. To create it only if it is absent, pass "ifAbsent", and expect PRECONDITION_FAILED. To give a value to its onUpdate, put it without code and with "update: true". To start afresh, delete the object first'
 }
