@@ -59,6 +59,9 @@ import { applyTimerActions, timersFull } from './timers.ts'
 /** Versions with the same code, to be merged. */
 type Group = readonly Sibling[]
 
+/** So soon after a timer's due time, the later homes are still waiting for the first one's tick. */
+const JUST_DUE_MS = 1_000
+
 /** Whether a get would merge some of the live versions. */
 export function wouldMerge(live: readonly Sibling[]): boolean {
   return mergeGroups(live).length > 0
@@ -234,7 +237,7 @@ function withRerunsDelayed({ now, options }: EventFacts, merged: Sibling, member
   const isRerun = ({ name, due, every, on }: Timer): boolean =>
     every === undefined &&
     on === 'primary' &&
-    due <= now &&
+    due + JUST_DUE_MS <= now &&
     !members.every(({ timers }) => timers?.some((timer) => timer.name === name && timer.due <= now))
   if (!merged.timers?.some(isRerun)) return merged
   const due = Math.floor(now) + options.timerLeastMs
