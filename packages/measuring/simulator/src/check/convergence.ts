@@ -4,7 +4,7 @@
 // A run ends with a healing phase, in which all faults are over and clients are idle. Then every
 // key is read.
 
-import type { Key, NodeId, ObjectRecord, Sibling } from '@halley/model'
+import { type Key, type NodeId, type ObjectRecord, type Sibling, votesIn } from '@halley/model'
 import { isCalm, isScarce, type KeyPlan, type Plan, quorumOf } from '../plan/plan.ts'
 import { COLLECTING, MERGING } from '../world/programs.ts'
 import { showRecord } from '../world/trace-text.ts'
@@ -41,10 +41,19 @@ function differences(
   return nodes.map((node) => `${node} ${showRecord(copyAt(node))}`).join('; ')
 }
 
+function withoutVotes(record: ObjectRecord): ObjectRecord {
+  const votes = votesIn(record)
+  const others = Object.entries(record.context).filter(([actor]) => !votes.includes(actor))
+  return { ...record, context: Object.fromEntries(others) }
+}
+
 /**
  * Replicas repair themselves without a read. After the healing phase, and before any key is read
  * again, all homes of a key hold the same record, and no other node holds a copy, unless it has
  * granted a lease.
+ *
+ * Votes on rivals are not compared. A home casts one during its repair, after which only the
+ * regular round of exchanges spreads it. With several N in use, that round outlasts this phase.
  */
 export const healing: Checker = (story, plan) => {
   const { damages, healedAt, live } = story
@@ -60,7 +69,7 @@ export const healing: Checker = (story, plan) => {
       unlessPurgeable(disks.get(key)?.get(node), plan, now)
     const homes = homesOf(story, plan, key)
     const check = 'healing'
-    const shown = differences(homes, copyAt)
+    const shown = differences(homes, (node) => withoutVotes(copyAt(node)))
     if (shown !== undefined)
       return [{ check, message: `the homes of ${key} differ though all is well: ${shown}` }]
     const holds = (node: NodeId): boolean => copyAt(node).siblings.length > 0

@@ -105,8 +105,9 @@ export class Bank extends Workload {
   #waitingAt(name: string): string | undefined {
     const response = this.answerTo({ op: 'inspect', key: orderedKey(name) })
     if (response?.ok !== true || response.op !== 'inspect') return `${name} cannot be inspected`
-    const [first] = response.outbox?.waiting ?? []
-    return first && `${name} still has ${JSON.stringify(first)}`
+    // An open network shows only the size.
+    const { size = 0, waiting = [] } = response.outbox ?? {}
+    return size > 0 ? `${name} still has ${size} sends: ${JSON.stringify(waiting[0])}` : undefined
   }
 
   #readAll(): Map<string, Account> | undefined {
