@@ -114,6 +114,8 @@ export const FEATURES: readonly Feature[] = [
     files: feature('workflows/requests'),
     sample: ['a new leader repeats a request'],
     except: {
+      'a response may take minutes':
+        'a young group gets another leader after ten minutes, which repeats the request',
       'bodies of 1 MiB': LIMITS,
       'an export has the requests that wait': LIMITS,
       'a workflow reaches': 'workflows are refused'
