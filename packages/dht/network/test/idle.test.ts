@@ -7,8 +7,9 @@ import type { NodeLibp2p } from '../src/libp2p/types.ts'
 import { tuned } from '../src/options.ts'
 import { nodePosition } from '../src/overlay/nearest.ts'
 import { IdleConnections, neighboursOf } from '../src/peers/idle.ts'
+import { Presence } from '../src/peers/presence.ts'
 import type { Network } from '../src/port.ts'
-import { INTRODUCTION_PROTOCOL, PARTING_PROTOCOL } from '../src/protocol.ts'
+import { INTRODUCTION_PROTOCOL, PARTING_PROTOCOL, SWARM_PROTOCOL } from '../src/protocol.ts'
 import { JsonChannel } from '../src/reach/json-channel.ts'
 import { bytes, Recorder } from './recorder.ts'
 import { addressOf, startHost, startNode, stopAll, type Tuning } from './world.ts'
@@ -46,6 +47,28 @@ it('a node keeps its 20 nearest neighbours, and two nodes at each greater distan
     (count) => neighboursOf(nodePosition('own'), nodes.slice(0, count)).size
   )
   assert.ok(few! > 20 && many! > few! && many! <= 20 + 2 * 8, `${few}, ${many}`)
+})
+
+it('a visiting node with a swarm asks another in a lookup only if it has no home', async (t) => {
+  const options = { role: VISITOR, keptConnections: 48 }
+  const [home, ann, ben] = [await start(), await start(options), await start(options)]
+  await ben.libp2p.handle(SWARM_PROTOCOL, () => {})
+  for (const { network } of [home, ann]) {
+    await ben.libp2p.dial(addressOf(network))
+    await until(() => ben.recorder.connected.has(network.self))
+  }
+  const { mock } = t.mock.method(Presence.prototype, 'reach')
+  const timesAsked = ({ network }: typeof home) =>
+    mock.calls.filter(({ arguments: [peer] }) => `${peer}` === network.self).length
+  const lookUpUntil = (isDone: () => boolean) =>
+    until(() => {
+      ben.network.explore()
+      return isDone()
+    })
+  await lookUpUntil(() => timesAsked(home) >= 5)
+  assert.equal(timesAsked(ann), 0)
+  await home.network.stop()
+  await lookUpUntil(() => timesAsked(ann) > 0)
 })
 
 it('a node parts from all but its neighbours, counts none as down, and notices later that one is gone', async () => {

@@ -66,7 +66,7 @@ export interface OverlayInit {
   readonly rangeOf?: ((id: NodeId) => string | undefined) | undefined
   /** The k nodes of the routing table that are nearest to a position. */
   readonly table: (position: Uint8Array) => readonly NodeId[]
-  /** The connected nodes, including visiting nodes. */
+  /** The connected nodes that may be asked, including visiting nodes. */
   readonly connected: () => readonly NodeId[]
   /**
    * Sends FIND_NODE, and adds the asked node to the roster if it is a home. Then calls `done`,

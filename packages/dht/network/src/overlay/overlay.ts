@@ -64,7 +64,7 @@ export class Overlay {
       positionOf: nodePosition,
       rangeOf: init.rangeOf,
       table: (position) => table.nearest(position, BUCKET_SIZE),
-      connected: () => presence.connected(),
+      connected: () => presence.seeds(),
       ask: (id, key, done, ...how) => {
         init.onProgress?.()
         void this.#ask(id, key, ...how).then((named) => {

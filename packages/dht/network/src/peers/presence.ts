@@ -168,6 +168,16 @@ export class Presence {
     return [...this.#identified].filter(([, agent]) => agent !== undefined).map(([id]) => id)
   }
 
+  /**
+   * The connected nodes that a lookup may begin with. Those that this node does not need count
+   * only if it has no others, because a lookup would restore a connection that a swarm has closed.
+   */
+  seeds(): NodeId[] {
+    const connected = this.connected()
+    const needed = connected.filter((id) => this.#needs(id))
+    return needed.length > 0 ? needed : connected
+  }
+
   isVisitor(id: NodeId): boolean {
     return !this.#roster.has(id) && this.#access.isVisitor(peerIdFromString(id))
   }
