@@ -62,7 +62,7 @@ it('a visiting node with a swarm asks another in a lookup only if it has no home
     mock.calls.filter(({ arguments: [peer] }) => `${peer}` === network.self).length
   const lookUpUntil = (isDone: () => boolean) =>
     until(() => {
-      ben.network.explore()
+      ben.network.explore!()
       return isDone()
     })
   await lookUpUntil(() => timesAsked(home) >= 5)
