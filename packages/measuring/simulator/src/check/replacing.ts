@@ -18,7 +18,7 @@ import {
   type Violation
 } from './story.ts'
 import { TagHistory, tagOf, tagsIn } from './tags.ts'
-import { knows, nameOf } from './versions.ts'
+import { holds, knows, nameOf } from './versions.ts'
 
 const check = 'replacing'
 
@@ -43,8 +43,9 @@ function* secondRuns(puts: readonly Operation[], story: Story, plan: Plan): Iter
     const isOvertaken = late.some(({ retry }) => retry.id === id)
     for (const { version, record } of others) {
       // Two coordinators that do not see each other's write make two equal versions, which readers
-      // see as one.
-      if (isRetry && !knows(record.context, first.version.dot)) continue
+      // see as one. The first may have reached the second's disk meanwhile, and then stays there.
+      const { dot } = first.version
+      if (isRetry && (!knows(record.context, dot) || holds(record, dot))) continue
       if (isOvertaken && missesReceipt(record.context, first.record.context, plan)) continue
       const message = `call ${call} is carried out again, as ${nameOf(request.key, version.dot)}`
       yield { check, message, at: askedAt }

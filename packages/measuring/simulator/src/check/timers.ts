@@ -15,6 +15,7 @@ import {
   type NodeId,
   type ObjectRecord,
   ownQuorum,
+  reconciledSiblings,
   type Sibling,
   unpackLocal,
   type Value,
@@ -94,8 +95,8 @@ function* overdue(story: Story, plan: Plan): Iterable<Violation> {
     for (const [key, copies] of story.held) {
       const copy = copies.get(node)
       if (copy === undefined || !canRunTimers(story, plan, node, key, copy)) continue
-      // An outranked rival runs no timers.
-      const timers = withoutOutranked(copy).siblings.at(-1)?.timers ?? []
+      // An outranked rival runs no timers, and a version none that its sibling has cleared.
+      const timers = reconciledSiblings(withoutOutranked(copy)).at(-1)?.timers ?? []
       for (const { name, due } of timers.filter(({ on }) => on === 'primary')) {
         const isFarAhead = due > trusted + EVER_MS / 2
         if (isFarAhead && !wasSetInIsolation(story, key, due))
