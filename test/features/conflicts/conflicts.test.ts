@@ -258,6 +258,18 @@ describe('during a conflict', () => {
     assert.equal((await sides.right.get('k')).value, 13)
   })
 
+  test('the contexts that updates return do not resolve a conflict that no get has shown', async () => {
+    await using sides = await twoSides(counter())
+    let { context } = await sides.right.get('k')
+    await sides.split()
+    ;({ context } = await add(sides.right, 2, { context }))
+    await sides.network.advance('1s')
+    await add(sides.left, 1)
+    await sides.heal()
+    for (const amount of [10, 100]) ({ context } = await add(sides.right, amount, { context }))
+    await assertConflict(sides, [2, 111])
+  })
+
   test("on an open network, only the creator's update resolves it", async () => {
     await using sides = await crossed(counter(), add, '1s', { open: true })
     await add(sides.right, 10, { context: await assertConflict(sides, [1, 2]) })

@@ -8,6 +8,7 @@ import {
   type Edit,
   EMPTY_VECTOR,
   type EncodedValue,
+  hasSeen,
   latestExpiry,
   type PutRequest,
   sha256,
@@ -90,11 +91,11 @@ export function commitPut(
   const signed =
     request.signature === undefined ? {} : { signed: succeeded(outcomes[0])?.privileged === true }
   const answered = { ...signed, ...answerOf(outcomes) }
-  const answer: Answer = (record, dots) => ({
-    context: contextAfter(known, record, dots),
-    dots,
-    ...answered
-  })
+  const answer: Answer = (record, dots) => {
+    // A context that covers a conflict resolves it (conflict.ts), so only a get may hand that out.
+    const leavesKnown = request.update && record.siblings.some((one) => hasSeen(known, one))
+    return { context: contextAfter(known, record, leavesKnown ? [] : dots), dots, ...answered }
+  }
   // If the new code chooses the nodes for its extra copies, that handler runs right after the
   // commit.
   const selects =
