@@ -402,7 +402,8 @@ export class Objects {
     if (step.do === 'invoke') return this.#invoke(turn, step.invocation)
 
     if (step.do === 'commit' && isBackground(turn.request)) accounting.chargeCopies(turn, step)
-    accounting.settle(turn, writes(step))
+    // A write may still fail, so its payer is known only later.
+    if (!writes(step)) accounting.settle(turn, false)
     if (step.violation !== undefined && turn.invocation !== undefined)
       emit(violationEffect(turn.id, turn.invocation, step.violation))
     if (step.do === 'commit') this.#commits.begin(turn, step)

@@ -5,7 +5,7 @@
 // 1. Budgets are checked only before a turn's first handler. A turn that has begun may overdraw
 //    them, and later turns wait for the refill.
 // 2. A handler that ends is charged once. For a put or a delete the charge waits in `turn.unpaid`,
-//    because the object pays only if the request writes. Otherwise its sender pays
+//    because the object pays only once the request's write is durable. Otherwise its sender pays
 //    (../budgets/senders.ts).
 
 import type { Millis } from '@halley/basics'

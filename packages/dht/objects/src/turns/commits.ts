@@ -125,16 +125,20 @@ export class Commits {
 
   /** The write is durable. @param dots the ids of its new versions */
   succeeded(turn: Turn, record: ObjectRecord, dots: readonly Dot[]): void {
-    const { self, mailboxes, cacheStamps, end, passGate } = this.#parts
+    const { self, accounting, mailboxes, cacheStamps, end, passGate } = this.#parts
     const { key } = turn.request
     const firstDot = dots[0]
     if (firstDot !== undefined) mailboxes.wrote(key, firstDot.actor)
 
     const shared = this.#sharedCommits.endWrite(turn)
     if (shared !== undefined) {
-      for (const member of shared.members) end(member.turn, member.response, member.writes)
+      for (const member of shared.members) {
+        accounting.settle(member.turn, member.writes)
+        end(member.turn, member.response, member.writes)
+      }
       return passGate(key, SHARED)
     }
+    accounting.settle(turn, true)
     turn.batch?.wrote(turn, firstDot)
     cacheStamps.wrote(turn, firstDot)
     const answer = turn.answer as Answer
