@@ -103,10 +103,11 @@ class Node {
     return last.response.ok ? 'ok' : last.response.failure.code
   }
 
-  /** Has a stranger's delete run its handler, and then give up. */
+  /** Has a stranger's delete run its handler, and be written. */
   spendOnWrite(): void {
     assert.equal(this.event(DELETE), 'permit')
-    this.core.permitted(this.#turns, false)
+    this.core.permitted(this.#turns, true)
+    this.core.committed(this.#turns, record('{a2} a2=†'), [{ actor: 'a', counter: 2 }])
   }
 
   get count() {
