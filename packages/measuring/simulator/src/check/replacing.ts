@@ -37,20 +37,29 @@ export const replacing: Checker = function* (story, plan) {
 function* secondRuns(puts: readonly Operation[], story: Story, plan: Plan): Iterable<Violation> {
   const tags = new TagHistory(story)
   const late = overtaken(story)
-  for (const { call, id, request, isRetry, askedAt } of puts) {
+  for (const put of puts) {
+    const { call, id, request, isRetry, askedAt } = put
     const [first, ...others] = tags.versionsOf(request.key, tagOf(request) as string)
     if (first === undefined || (isRetry && missesOtherWriters(plan))) continue
     const isOvertaken = late.some(({ retry }) => retry.id === id)
+    const isRepeated = isRetry || wasRefusedByDisk(put, story)
     for (const { version, record } of others) {
       // Two coordinators that do not see each other's write make two equal versions, which readers
       // see as one. The first may have reached the second's disk meanwhile, and then stays there.
       const { dot } = first.version
-      if (isRetry && (!knows(record.context, dot) || holds(record, dot))) continue
+      if (isRepeated && (!knows(record.context, dot) || holds(record, dot))) continue
       if (isOvertaken && missesReceipt(record.context, first.record.context, plan)) continue
       const message = `call ${call} is carried out again, as ${nameOf(request.key, version.dot)}`
       yield { check, message, at: askedAt }
     }
   }
+}
+
+/** Such a put goes on to another coordinator, but its first store may be there after a crash. */
+function wasRefusedByDisk(put: Operation, { only }: Story): boolean {
+  return only('unstored').some(
+    ({ key, at }) => key === put.request.key && at >= put.askedAt && at <= endOf(put)
+  )
 }
 
 /** Rule 2. A retry is not judged, because it may get the answer to an earlier attempt. */
