@@ -171,6 +171,9 @@ export class Programs {
   }
 }
 
+/** The system may offer a port again before its first taker listens on it. */
+const handedOut = new Set<number>()
+
 /** A TCP port that is free now. */
 export async function freePort(host = '127.0.0.1'): Promise<number> {
   const server = createServer().listen(0, host)
@@ -178,6 +181,8 @@ export async function freePort(host = '127.0.0.1'): Promise<number> {
   const { port } = server.address() as AddressInfo
   server.close()
   await once(server, 'close')
+  if (handedOut.has(port)) return freePort(host)
+  handedOut.add(port)
   return port
 }
 
